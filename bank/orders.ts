@@ -46,7 +46,7 @@ import {
   type Order,
   type Receipt,
 } from './loans/order.ts';
-import { type Repaid, repaidBy, repayLine } from './loans/repay.ts';
+import { type RepayResult, repaidBy, repayLine } from './loans/repay.ts';
 import { repriceLine } from './loans/reprice.ts';
 import { type Reversal, reverseOnLine } from './loans/reverse.ts';
 import { type LineStanding, standingOfLine } from './loans/standing.ts';
@@ -109,7 +109,10 @@ export async function chargeFee(loan: Loan, order: Order): Promise<void> {
  * Books a repayment, and returns how it was allocated to the debts. Any excess stays on the current
  * account. Idempotent: a retry with the same id returns the same allocation.
  */
-export async function bookRepayment(loan: Loan, repayment: Repayment): Promise<Receipt & Repaid> {
+export async function bookRepayment(
+  loan: Loan,
+  repayment: Repayment,
+): Promise<Receipt & RepayResult> {
   assertOrder(repayment);
   if (repayment.lowersInstalment) assertSchedule(loan, 'lower-instalment');
   if (isLine(loan)) return repayLine(loan, repayment);
@@ -118,7 +121,7 @@ export async function bookRepayment(loan: Loan, repayment: Repayment): Promise<R
 }
 
 /** Books a repayment like `bookRepayment`, and returns only how much went to each debt. */
-export async function repay(loan: Loan, repayment: Repayment): Promise<Repaid['paid']> {
+export async function repay(loan: Loan, repayment: Repayment): Promise<RepayResult['paid']> {
   return (await bookRepayment(loan, repayment)).paid;
 }
 

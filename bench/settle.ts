@@ -20,7 +20,7 @@ const UNSIGNED = /^evenkeel_audit_(?:behind_transfers|unsigned_seconds)\b.* (?!0
  * Waits until every server has written its books and has a signed audit checkpoint that covers
  * them. Takes no epoch seal. The servers must serve metrics.
  */
-export async function settle(cluster: LocalCluster, views: ServerViews): Promise<void> {
+export async function awaitIdle(cluster: LocalCluster, views: ServerViews): Promise<void> {
   await views.untilCaughtUp(SETTLE_MS_MAX);
   await sleep(NOTICE_MS);
   for (const { plan } of cluster.servers) {
@@ -45,7 +45,7 @@ export async function settleAndSeal(
 ): Promise<{ readonly cpuSeconds: number; readonly auditMs: number }> {
   await views.untilCaughtUp(SETTLE_MS_MAX);
   const caughtUpMs = performance.now();
-  await settle(cluster, views);
+  await awaitIdle(cluster, views);
   const settled = serversCpuSeconds(cluster);
   await cluster.seal(SETTLE_MS_MAX);
   const seal = serversCpuSeconds(cluster) - settled;

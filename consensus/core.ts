@@ -74,7 +74,7 @@ export interface LogRecovery extends LogLoss {
 }
 
 /** The state of one Raft replica, and the output that it has not handed out yet. */
-export interface Core {
+export interface RaftCore {
   config: RaftConfig;
   readonly self: ServerId;
   /** The sets of voters that each need a majority: 2 in a joint membership, otherwise 1. */
@@ -175,7 +175,7 @@ export function createCore(
   hard: HardState,
   applied: number,
   lost: LogLoss | null,
-): Core {
+): RaftCore {
   // A recovering replica may have lost entries that it knew as committed.
   const commit = lost === null ? hard.commit : Math.min(hard.commit, store.lastIndex());
   const log = new RaftLog(
@@ -235,7 +235,7 @@ export function drawCandidacyTicks(config: RaftConfig): number {
   return config.candidacyTicksMin + Math.floor((config.random() / 2 ** 32) * span);
 }
 
-export function isVoter(core: Core, id: ServerId): boolean {
+export function isVoter(core: RaftCore, id: ServerId): boolean {
   return core.voterSets.some((voters) => voters.includes(id));
 }
 
@@ -244,7 +244,7 @@ export function isVoter(core: Core, id: ServerId): boolean {
  * that don't have the removal yet may need it as their leader. A replica that is missing part of
  * its log may not.
  */
-export function isPromotable(core: Core): boolean {
+export function isPromotable(core: RaftCore): boolean {
   const { self, log } = core;
   const votes = isVoter(core, self) || votersOf(log.committedMembership).includes(self);
   const mayLack = core.recovery !== null && !reachesHeld(core.recovery, log, log.lastIndex());
@@ -255,7 +255,7 @@ export function isPromotable(core: Core): boolean {
  * Whether a replica with an unconfirmed log tail has waited long enough, and now votes and
  * campaigns by the log that it has.
  */
-export function hasTailExpired({ recovery, ticks, config }: Core): boolean {
+export function hasTailExpired({ recovery, ticks, config }: RaftCore): boolean {
   const endTick = (config.ticks ?? 0) + UNCONFIRMED_TIMEOUTS * config.voteRefusalTicks;
   return recovery?.isUnconfirmed === true && ticks >= endTick;
 }
@@ -268,15 +268,15 @@ export function reachesHeld({ held }: LogRecovery, log: RaftLog, index: number):
   return held !== null && isUpToDate(log.term(index), index, held.term, held.index);
 }
 
-export function progressOf(core: Core, id: ServerId): Progress | undefined {
+export function progressOf(core: RaftCore, id: ServerId): Progress | undefined {
   return core.progress.find((progress) => progress.id === id);
 }
 
-export function trace(core: Core, event: TraceEvent): void {
+export function trace(core: RaftCore, event: TraceEvent): void {
   core.config.trace?.(event);
 }
 
-export function commitTo(core: Core, index: number): boolean {
+export function commitTo(core: RaftCore, index: number): boolean {
   if (!core.log.commitTo(index)) return false;
   trace(core, { kind: 'commit', self: core.self, term: core.term, index });
   return true;
@@ -286,6 +286,6 @@ export function commitTo(core: Core, index: number): boolean {
  * Whether this replica leads and has committed an entry of its own term. It must not serve reads
  * before.
  */
-export function ownTermCommitted(core: Core): boolean {
+export function ownTermCommitted(core: RaftCore): boolean {
   return core.role === 'leader' && core.log.commit >= core.termStart;
 }

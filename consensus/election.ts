@@ -1,7 +1,7 @@
 /**
  * Leader election with pre-vote and CheckQuorum, as in the Raft thesis (3.4, 3.6.1, 4.2.3, 9.6).
  */
-import { type Core, isPromotable, isVoter, progressOf, trace } from './core.ts';
+import { isPromotable, isVoter, progressOf, type RaftCore, trace } from './core.ts';
 import { isUpToDate } from './log.ts';
 import { votersOf } from './membership.ts';
 import { isQuorum, voteOutcome } from './quorum.ts';
@@ -13,7 +13,7 @@ import type { PreVote, PreVoteReply, ServerId, Vote, VoteReply } from './types.t
  * Starts a pre-vote: asks the voters whether this replica would win, without incrementing the term,
  * so that it can't disrupt a healthy leader.
  */
-export function preCampaign(core: Core): void {
+export function preCampaign(core: RaftCore): void {
   if (core.role === 'leader' || !isPromotable(core)) return;
   becomePreCandidate(core);
   core.candidacyTicks = retryTicks(core);
@@ -44,7 +44,7 @@ export function preCampaign(core: Core): void {
  * entries that are not durable yet. A candidate that crashed and lost those entries, along with the
  * new term, could otherwise collect the votes later with a shorter log.
  */
-export function campaign(core: Core, forced: boolean): void {
+export function campaign(core: RaftCore, forced: boolean): void {
   if (core.role === 'leader' || !isPromotable(core)) return;
   becomeCandidate(core);
   const { self, term, log } = core;
@@ -72,7 +72,7 @@ export function campaign(core: Core, forced: boolean): void {
  * Returns the ticks until a pre-vote is retried: an exponential backoff with jitter, from about one
  * round trip between regions up to the election timeout.
  */
-function retryTicks(core: Core): number {
+function retryTicks(core: RaftCore): number {
   const { preVoteRetryTicks, candidacyTicksMax, random } = core.config;
   const base = preVoteRetryTicks * 2 ** Math.min(core.preVoteAttempts, 10);
   const jitter = random() % (Math.floor(preVoteRetryTicks / 2) + 1);
@@ -84,13 +84,13 @@ function retryTicks(core: Core): number {
  * stickiness), so that a partitioned server can't depose it. Forced votes, and requests from that
  * leader itself, are not ignored.
  */
-export function refusesCampaigns(core: Core, message: PreVote | Vote): boolean {
+export function refusesCampaigns(core: RaftCore, message: PreVote | Vote): boolean {
   if (message.type === 'vote' && message.forced) return false;
   if (core.leader === message.from) return false;
   return hearsLeader(core);
 }
 
-export function hearsLeader(core: Core): boolean {
+export function hearsLeader(core: RaftCore): boolean {
   if (core.leader === 0) return false;
   return core.role === 'leader' || core.leaderElapsed < core.config.voteRefusalTicks;
 }
@@ -99,7 +99,7 @@ export function hearsLeader(core: Core): boolean {
  * Grants or refuses a vote or pre-vote. `Raft.step` has compared the terms: a vote is for this
  * replica's term, and a pre-vote may be for a later one.
  */
-export function handleVoteRequest(core: Core, message: PreVote | Vote): void {
+export function handleVoteRequest(core: RaftCore, message: PreVote | Vote): void {
   const { log } = core;
   const free = core.vote === message.from || (core.vote === 0 && core.leader === 0);
   const ahead = message.type === 'preVote' && message.term > core.term;
@@ -132,7 +132,7 @@ export function handleVoteRequest(core: Core, message: PreVote | Vote): void {
  * election timeout. The one with the better log, or else the lower id, retries soon, and the other
  * waits.
  */
-function resolveSplitVote(core: Core, { from, lastTerm, lastIndex }: Vote): void {
+function resolveSplitVote(core: RaftCore, { from, lastTerm, lastIndex }: Vote): void {
   const ownIndex = core.log.lastIndex();
   const ownTerm = core.log.term(ownIndex);
   const isEqual = lastTerm === ownTerm && lastIndex === ownIndex;
@@ -142,7 +142,7 @@ function resolveSplitVote(core: Core, { from, lastTerm, lastIndex }: Vote): void
 }
 
 /** Counts a reply to the current election or pre-vote, and ignores late replies to earlier ones. */
-export function handleVoteReply(core: Core, message: PreVoteReply | VoteReply): void {
+export function handleVoteReply(core: RaftCore, message: PreVoteReply | VoteReply): void {
   const pre = message.type === 'preVoteReply';
   if (core.role !== (pre ? 'preCandidate' : 'candidate')) return;
   if (message.term !== (pre && message.granted ? core.term + 1 : core.term)) return;
@@ -166,7 +166,7 @@ export function handleVoteReply(core: Core, message: PreVoteReply | VoteReply): 
  * Voters that still hear this leader would refuse all candidates, so it sends TimeoutNow to one of
  * the voters that it does not hear.
  */
-export function checkQuorum(core: Core): void {
+export function checkQuorum(core: RaftCore): void {
   const active = hearsQuorum(core);
   const successor = active ? 0 : bestUnheard(core);
   for (const progress of core.progress) progress.recentlyActive = false;
@@ -176,7 +176,7 @@ export function checkQuorum(core: Core): void {
   if (successor !== 0) core.sendNow.push({ type: 'timeoutNow', from: self, to: successor, term });
 }
 
-export function hearsQuorum(core: Core): boolean {
+export function hearsQuorum(core: RaftCore): boolean {
   return isQuorum(
     core.voterSets,
     (id) => id === core.self || progressOf(core, id)?.recentlyActive === true,
@@ -187,7 +187,7 @@ export function hearsQuorum(core: Core): boolean {
  * Returns the voter with the longest log among those that this leader doesn't hear, or 0. The
  * voters that it hears may be partitioned along with it.
  */
-function bestUnheard(core: Core): ServerId {
+function bestUnheard(core: RaftCore): ServerId {
   let best = 0;
   let match = -1;
   for (const progress of core.progress) {

@@ -1,5 +1,5 @@
 /** Collects a replica's pending work into one `RaftOutput`, like etcd's `Ready`. */
-import type { Core } from './core.ts';
+import type { RaftCore } from './core.ts';
 import { readRoundDue, startReadRound } from './reads.ts';
 import { endRecovery } from './recover.ts';
 import { broadcastHeartbeat } from './replication.ts';
@@ -7,7 +7,7 @@ import { type Entry, EntryKind, type RaftOutput } from './types.ts';
 
 const NONE: readonly never[] = Object.freeze([]);
 
-export function hasOutput(core: Core): boolean {
+export function hasOutput(core: RaftCore): boolean {
   return (
     core.sendNow.length > 0 ||
     core.sendAfterDurable.length > 0 ||
@@ -22,7 +22,7 @@ export function hasOutput(core: Core): boolean {
   );
 }
 
-export function takeOutput(core: Core): RaftOutput {
+export function takeOutput(core: RaftCore): RaftOutput {
   const { log } = core;
   endRecovery(core);
   if (readRoundDue(core)) {
@@ -74,7 +74,7 @@ export function takeOutput(core: Core): RaftOutput {
  * Queues the leader's ack to itself. Its own log counts towards the quorum like a peer's: only once
  * it is durable, and only in this term.
  */
-function ackOwnWrite(core: Core): void {
+function ackOwnWrite(core: RaftCore): void {
   core.sendAfterDurable.push({
     type: 'appendReply',
     from: core.self,
@@ -87,11 +87,11 @@ function ackOwnWrite(core: Core): void {
   });
 }
 
-function hardStateChanged({ term, vote, saved, log }: Core): boolean {
+function hardStateChanged({ term, vote, saved, log }: RaftCore): boolean {
   return term !== saved.term || vote !== saved.vote || log.commit !== saved.commit;
 }
 
-function freeUncommitted(core: Core, committed: readonly Entry[]): void {
+function freeUncommitted(core: RaftCore, committed: readonly Entry[]): void {
   if (core.role !== 'leader') return;
   // Only commands of this term were counted when they were proposed.
   for (const { term, kind, payload } of committed)

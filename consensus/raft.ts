@@ -1,12 +1,12 @@
 /** The public interface of the Raft library. */
 import { checkConfig } from './config.ts';
 import {
-  type Core,
   createCore,
   isVoter,
   type LogLoss,
   ownTermCommitted,
   progressOf,
+  type RaftCore,
 } from './core.ts';
 import {
   campaign,
@@ -71,7 +71,7 @@ export type { RaftConfig, RaftOutput, RaftRefusal, TraceEvent } from './types.ts
  * apply. After it has thrown an `InvariantError`, the object must not be used.
  */
 export class Raft {
-  readonly #core: Core;
+  readonly #core: RaftCore;
 
   /**
    * Starts a replica as a follower that knows no leader. `applied` is the last index in the state

@@ -6,7 +6,7 @@
  * The heartbeat rounds are numbered, and each confirms all earlier ones. So reads count a quorum in
  * the same way as commits.
  */
-import { type Core, commitTo, ownTermCommitted, progressOf, type ReadRequest } from './core.ts';
+import { commitTo, ownTermCommitted, progressOf, type RaftCore, type ReadRequest } from './core.ts';
 import { quorumReached } from './quorum.ts';
 import type { HeartbeatReply, RaftRefusal, ReadIndex, ReadIndexReply } from './types.ts';
 
@@ -16,7 +16,7 @@ import type { HeartbeatReply, RaftRefusal, ReadIndex, ReadIndexReply } from './t
  */
 const ROUNDS_MAX = 4;
 
-export function requestRead(core: Core, context: number): RaftRefusal | undefined {
+export function requestRead(core: RaftCore, context: number): RaftRefusal | undefined {
   if (core.role === 'leader') {
     core.readsQueued.push({ from: core.self, context });
     return undefined;
@@ -31,12 +31,12 @@ export function requestRead(core: Core, context: number): RaftRefusal | undefine
  * Queues a read that a follower has forwarded. A replica that is not the leader ignores it: the
  * follower will notice the new leader or time out.
  */
-export function handleRead(core: Core, message: ReadIndex): void {
+export function handleRead(core: RaftCore, message: ReadIndex): void {
   if (core.role === 'leader')
     core.readsQueued.push({ from: message.from, context: message.context });
 }
 
-export function handleReadReply(core: Core, message: ReadIndexReply): void {
+export function handleReadReply(core: RaftCore, message: ReadIndexReply): void {
   const at = core.readsForwarded.findIndex((read) => read.context === message.context);
   // The read was dropped meanwhile, or this reply is a duplicate.
   if (at < 0) return;
@@ -50,7 +50,7 @@ export function handleReadReply(core: Core, message: ReadIndexReply): void {
  * Whether a ReadIndex round should start for the queued reads. A new leader postpones them until it
  * has committed an entry of its own term.
  */
-export function readRoundDue(core: Core): boolean {
+export function readRoundDue(core: RaftCore): boolean {
   return (
     core.readsQueued.length > 0 && core.readRounds.length < ROUNDS_MAX && ownTermCommitted(core)
   );
@@ -60,7 +60,7 @@ export function readRoundDue(core: Core): boolean {
  * Starts a ReadIndex round for all queued reads. The caller must then broadcast a heartbeat, which
  * carries the round's number.
  */
-export function startReadRound(core: Core): void {
+export function startReadRound(core: RaftCore): void {
   core.readRound++;
   core.readRounds.push({
     round: core.readRound,
@@ -76,18 +76,18 @@ export function startReadRound(core: Core): void {
  * Returns the ReadIndex round number for heartbeats: the latest while any round is unconfirmed,
  * otherwise 0.
  */
-export function openReadRound(core: Core): number {
+export function openReadRound(core: RaftCore): number {
   return core.readRounds.length > 0 ? core.readRound : 0;
 }
 
-export function handleReadAck(core: Core, message: HeartbeatReply): void {
+export function handleReadAck(core: RaftCore, message: HeartbeatReply): void {
   const progress = progressOf(core, message.from);
   if (progress === undefined || message.readContext <= progress.readAck) return;
   progress.readAck = message.readContext;
   confirmReadRounds(core);
 }
 
-function confirmReadRounds(core: Core): void {
+function confirmReadRounds(core: RaftCore): void {
   if (core.readRounds.length === 0) return;
   const confirmed = quorumReached(core.voterSets, (id) =>
     id === core.self ? core.readRound : (progressOf(core, id)?.readAck ?? 0),
@@ -102,7 +102,7 @@ function confirmReadRounds(core: Core): void {
   }
 }
 
-function reply(core: Core, request: ReadRequest, index: number): void {
+function reply(core: RaftCore, request: ReadRequest, index: number): void {
   const { from, context } = request;
   if (from === core.self) core.reads.push({ context, index });
   else
@@ -117,20 +117,20 @@ function reply(core: Core, request: ReadRequest, index: number): void {
 }
 
 /** Drops all unconfirmed reads of a leader that steps down, because it must never answer them. */
-export function dropLeaderReads(core: Core): void {
+export function dropLeaderReads(core: RaftCore): void {
   for (const round of core.readRounds) dropOwn(core, round.requests);
   dropOwn(core, core.readsQueued);
   core.readRounds = [];
   core.readsQueued = [];
 }
 
-function dropOwn(core: Core, requests: readonly ReadRequest[]): void {
+function dropOwn(core: RaftCore, requests: readonly ReadRequest[]): void {
   for (const request of requests)
     if (request.from === core.self) core.readsDropped.push(request.context);
 }
 
 /** Drops the reads that were forwarded to a leader which no longer leads. */
-export function dropForwardedReads(core: Core): void {
+export function dropForwardedReads(core: RaftCore): void {
   for (const read of core.readsForwarded) core.readsDropped.push(read.context);
   core.readsForwarded = [];
 }
@@ -139,7 +139,7 @@ export function dropForwardedReads(core: Core): void {
  * Drops forwarded reads whose deadline has passed, because the request or its reply may be lost.
  * The caller then retries, and memory stays bounded.
  */
-export function expireForwardedReads(core: Core): void {
+export function expireForwardedReads(core: RaftCore): void {
   for (
     let read = core.readsForwarded[0];
     read !== undefined && read.deadline <= core.ticks;

@@ -6,7 +6,7 @@
  * or two majorities could be disjoint. Once a joint membership is committed, the leader (or its
  * successor) ends it with another entry.
  */
-import { type Core, isVoter, ownTermCommitted, progressOf, trace } from './core.ts';
+import { isVoter, ownTermCommitted, progressOf, type RaftCore, trace } from './core.ts';
 import { invariant } from './invariant.ts';
 import {
   changeTo,
@@ -28,7 +28,7 @@ import { EntryKind, type Membership, type RaftRefusal, type ServerId } from './t
  * start now is refused rather than queued, because the caller knows best whether it still wants it.
  */
 export function changeMembership(
-  core: Core,
+  core: RaftCore,
   target: MembershipTarget,
 ): { index: number; term: number } | RaftRefusal {
   if (core.role !== 'leader') return { refused: 'not_leader', leader: core.leader };
@@ -49,7 +49,10 @@ export function changeMembership(
  * changes no majority, so it may follow a change in flight, and the leader need not have committed
  * in its term.
  */
-export function waive(core: Core, waiver: number): { index: number; term: number } | RaftRefusal {
+export function waive(
+  core: RaftCore,
+  waiver: number,
+): { index: number; term: number } | RaftRefusal {
   if (core.role !== 'leader') return { refused: 'not_leader', leader: core.leader };
   if (core.transferee !== 0) return { refused: 'transferring' };
   const change = waived(core.log.membership, waiver);
@@ -75,7 +78,7 @@ function bringsSecondCity(
   );
 }
 
-function appendMembership(core: Core, membership: Membership): number {
+function appendMembership(core: RaftCore, membership: Membership): number {
   const index = appendOwn(core, EntryKind.membership, encodeMembership(membership));
   switchMembership(core);
   broadcastAppend(core);
@@ -86,7 +89,7 @@ function appendMembership(core: Core, membership: Membership): number {
  * Puts the log's latest membership into effect, after an append, a truncation or a snapshot may
  * have changed it.
  */
-export function switchMembership(core: Core): void {
+export function switchMembership(core: RaftCore): void {
   const { membership } = core.log;
   core.voterSets = voterSetsOf(membership);
   trace(core, {
@@ -107,7 +110,7 @@ export function switchMembership(core: Core): void {
  * know of its removal, or it would campaign for ever. A new peer counts as recently active, so that
  * adding it can't fail CheckQuorum.
  */
-function progressFor(core: Core): Progress[] {
+function progressFor(core: RaftCore): Progress[] {
   const { log } = core;
   const members = membersOf(log.membership);
   const ids = new Set<ServerId>([...members, ...core.progress.map(({ id }) => id)]);
@@ -124,12 +127,12 @@ function progressFor(core: Core): Progress[] {
 }
 
 /** Returns a new leader's progress list, which assumes that each member's log equals its own. */
-export function firstProgress(core: Core): Progress[] {
+export function firstProgress(core: RaftCore): Progress[] {
   const { log } = core;
   return membersOf(log.membership).map((id) => newProgress(core, id, log.lastIndex() + 1));
 }
 
-function newProgress({ config }: Core, id: ServerId, next: number): Progress {
+function newProgress({ config }: RaftCore, id: ServerId, next: number): Progress {
   const inflights = new Inflights(config.maxInflightAppends, config.maxInflightBytes);
   return new Progress(id, next, inflights);
 }
@@ -138,7 +141,7 @@ function newProgress({ config }: Core, id: ServerId, next: number): Progress {
  * Forgets peers whose removal is committed, once they have that entry or have had a whole
  * CheckQuorum interval to get it.
  */
-export function dropLeavers(core: Core): void {
+export function dropLeavers(core: RaftCore): void {
   core.progress = core.progress.filter((progress) => {
     const { id, leaving, match } = progress;
     if (leaving === 0 || id === core.self || core.log.commit < leaving) return true;
@@ -152,7 +155,7 @@ export function dropLeavers(core: Core): void {
  * Completes a committed membership change at the leader: leaves a joint membership, or steps down
  * if the leader was removed.
  */
-export function settleMembership(core: Core): void {
+export function settleMembership(core: RaftCore): void {
   const { log } = core;
   if (core.role !== 'leader' || !ownTermCommitted(core) || log.membershipIndex > log.commit) return;
   if (isJoint(log.membership)) {
@@ -169,7 +172,7 @@ export function settleMembership(core: Core): void {
  * Steps down after this leader's removal is committed. The voter with the longest log is sent
  * TimeoutNow, if it has all committed entries.
  */
-function stepDownRemoved(core: Core): void {
+function stepDownRemoved(core: RaftCore): void {
   const { self, term, log } = core;
   // Send the commit index to the followers first.
   broadcastAppend(core);

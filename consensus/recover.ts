@@ -37,7 +37,7 @@
  * has. A power cut can leave all replicas unsure about an entry that none of them has, and they
  * must not wait for ever.
  */
-import { type Core, hasTailExpired, progressOf, reachesHeld, trace } from './core.ts';
+import { hasTailExpired, progressOf, type RaftCore, reachesHeld, trace } from './core.ts';
 import { isUpToDate } from './log.ts';
 import { sendAppend } from './replication.ts';
 import type { PreVote, RecoverReply, RecoverRequest, Vote } from './types.ts';
@@ -46,7 +46,7 @@ import type { PreVote, RecoverReply, RecoverRequest, Vote } from './types.ts';
  * Whether a candidate's log is at least as up to date as this replica's ever was, lost entries
  * included. Always true unless this replica is recovering from such a loss.
  */
-export function coversLostLog(core: Core, candidate: PreVote | Vote): boolean {
+export function coversLostLog(core: RaftCore, candidate: PreVote | Vote): boolean {
   const { recovery } = core;
   if (recovery === null || hasTailExpired(core)) return true;
   const { held } = recovery;
@@ -59,7 +59,7 @@ export function coversLostLog(core: Core, candidate: PreVote | Vote): boolean {
  * recovery goal. It is called at each heartbeat until this term's leader has replied, and at each
  * rejected append, because an ack from before the loss may have reached the leader late.
  */
-export function askToRecover(core: Core): void {
+export function askToRecover(core: RaftCore): void {
   const { recovery, self, term, leader } = core;
   if (recovery === null) return;
   const { context } = recovery;
@@ -71,7 +71,7 @@ export function askToRecover(core: Core): void {
  * Handles a peer's report that it has lost entries: resends from its index, and replies with the
  * leader's last index as the goal. This is the only case in which `match` decreases.
  */
-export function handleRecover(core: Core, message: RecoverRequest): void {
+export function handleRecover(core: RaftCore, message: RecoverRequest): void {
   const progress = core.role === 'leader' ? progressOf(core, message.from) : undefined;
   if (progress === undefined) return;
   const { self, term, log } = core;
@@ -89,7 +89,7 @@ export function handleRecover(core: Core, message: RecoverRequest): void {
   sendAppend(core, progress, true);
 }
 
-export function handleRecoverReply(core: Core, message: RecoverReply): void {
+export function handleRecoverReply(core: RaftCore, message: RecoverReply): void {
   const { recovery } = core;
   if (recovery === null || message.context !== recovery.context || message.from !== core.leader)
     return;
@@ -104,7 +104,7 @@ export function handleRecoverReply(core: Core, message: RecoverReply): void {
  * Ends the recovery from lost entries, if the log now durably holds all that a leader could count
  * on.
  */
-export function endRecovery(core: Core): void {
+export function endRecovery(core: RaftCore): void {
   if (core.recovery === null || !(reachesGoal(core) || hasRegainedLog(core))) return;
   core.recovery = null;
   core.recovered = true;
@@ -116,7 +116,7 @@ export function endRecovery(core: Core): void {
  * Whether this recovering replica durably holds the current leader's log up to the goal that the
  * leader has set.
  */
-function reachesGoal({ recovery, term, matched, log }: Core): boolean {
+function reachesGoal({ recovery, term, matched, log }: RaftCore): boolean {
   if (recovery?.term !== term) return false;
   return matched >= recovery.index && log.durableIndex >= recovery.index;
 }
@@ -125,7 +125,7 @@ function reachesGoal({ recovery, term, matched, log }: Core): boolean {
  * Whether the durable log reaches its bound from before the loss, and no leader can still count an
  * ack from before the loss.
  */
-function hasRegainedLog({ recovery, term, log }: Core): boolean {
+function hasRegainedLog({ recovery, term, log }: RaftCore): boolean {
   if (recovery === null || log.restoring) return false;
   const { durableIndex } = log;
   const isFresh = term > recovery.startTerm || log.term(durableIndex) === term;

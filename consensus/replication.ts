@@ -1,5 +1,5 @@
 /** Log replication and the commit rule (Raft thesis, 3.5 and 3.6). */
-import { type Core, commitTo, progressOf, trace } from './core.ts';
+import { commitTo, progressOf, type RaftCore, trace } from './core.ts';
 import { InvariantError, invariant } from './invariant.ts';
 import { membersOf } from './membership.ts';
 import type { Progress } from './progress.ts';
@@ -27,18 +27,18 @@ const CITY_COMMIT_TICKS = 6;
  * Appends an entry to the leader's log, and returns its index. The leader acknowledges it like a
  * peer, once it is durable.
  */
-export function appendOwn(core: Core, kind: number, payload: Uint8Array): number {
+export function appendOwn(core: RaftCore, kind: number, payload: Uint8Array): number {
   const index = core.log.lastIndex() + 1;
   core.log.append({ term: core.term, index, kind, payload });
   return index;
 }
 
 /** Sends pending entries to the peers, in parallel with the leader's own disk write. */
-export function broadcastAppend(core: Core): void {
+export function broadcastAppend(core: RaftCore): void {
   for (const progress of core.progress) if (progress.id !== core.self) sendAppends(core, progress);
 }
 
-function sendAppends(core: Core, progress: Progress): void {
+function sendAppends(core: RaftCore, progress: Progress): void {
   if (!isBatched(core, progress)) sendWindow(core, progress);
 }
 
@@ -46,13 +46,13 @@ function sendAppends(core: Core, progress: Progress): void {
  * Sends the accumulated entries to remote peers that no commit waits for. Call it on each tick of a
  * leader.
  */
-export function sendBatched(core: Core): void {
+export function sendBatched(core: RaftCore): void {
   if (core.ticks % BATCHED_APPEND_TICKS !== 0) return;
   for (const progress of core.progress) if (isBatched(core, progress)) sendWindow(core, progress);
 }
 
 /** Returns the ticks until `sendBatched` may have something to send, or Infinity. */
-export function ticksUntilBatch(core: Core): number {
+export function ticksUntilBatch(core: RaftCore): number {
   const lastIndex = core.log.lastIndex();
   for (const progress of core.progress) {
     if (progress.id === core.self || progress.state !== 'replicate') continue;
@@ -66,7 +66,7 @@ export function ticksUntilBatch(core: Core): number {
  * Updates whether the replicas in the leader's own city (region) commit quickly enough by
  * themselves. Call it on each tick of a leader.
  */
-export function watchCity(core: Core): void {
+export function watchCity(core: RaftCore): void {
   if (core.ticks % CITY_COMMIT_TICKS !== 0) return;
   const { self, config } = core;
   const matchInCity = (id: ServerId) =>
@@ -80,13 +80,13 @@ export function watchCity(core: Core): void {
  * own city commits in time, or the last commit was made without it. Each append would cost the peer
  * a sync, and both ends two messages.
  */
-function isBatched(core: Core, { id, state, match }: Progress): boolean {
+function isBatched(core: RaftCore, { id, state, match }: Progress): boolean {
   const { self, config, log, cityKeepsUp } = core;
   const isUnneeded = cityKeepsUp || match < log.commit;
   return state === 'replicate' && isUnneeded && config.cityOf(id) !== config.cityOf(self);
 }
 
-function sendWindow(core: Core, progress: Progress): void {
+function sendWindow(core: RaftCore, progress: Progress): void {
   let isSent = true;
   while (isSent) isSent = sendAppend(core, progress, false);
 }
@@ -96,7 +96,7 @@ function sendWindow(core: Core, progress: Progress): void {
  * commit index while nothing is in flight. `force` sends even an empty one, as a probe. Returns
  * whether an append was sent.
  */
-export function sendAppend(core: Core, progress: Progress, force: boolean): boolean {
+export function sendAppend(core: RaftCore, progress: Progress, force: boolean): boolean {
   if (progress.paused || progress.state === 'snapshot') return false;
   const { log, config } = core;
   const lastIndex = log.lastIndex();
@@ -131,7 +131,7 @@ export function sendAppend(core: Core, progress: Progress, force: boolean): bool
  * committed entries has a smaller window, so that it can't keep the leader busy while new commits
  * wait for other peers.
  */
-function hasWindow({ log, config }: Core, { state, next, inflights }: Progress): boolean {
+function hasWindow({ log, config }: RaftCore, { state, next, inflights }: Progress): boolean {
   if (state !== 'replicate' || inflights.full()) return false;
   return next > log.commit || inflights.bytes < config.maxCatchUpBytes;
 }
@@ -140,7 +140,7 @@ function hasWindow({ log, config }: Core, { state, next, inflights }: Progress):
  * Whether the peer needs an empty append to learn the commit index. It doesn't while appends are in
  * flight, because their acks come soon, and the commit index goes with what follows them.
  */
-function isCommitDue(core: Core, progress: Progress): boolean {
+function isCommitDue(core: RaftCore, progress: Progress): boolean {
   if (progress.state !== 'replicate' || progress.inflights.count > 0) return false;
   const { config, log, termStart } = core;
   // The commit of a new term or membership is never delayed: this leader may be gone by the next
@@ -152,7 +152,7 @@ function isCommitDue(core: Core, progress: Progress): boolean {
 /**
  * Sends a heartbeat to every peer, with the commit index capped at what that peer is known to hold.
  */
-export function broadcastHeartbeat(core: Core): void {
+export function broadcastHeartbeat(core: RaftCore): void {
   const readContext = openReadRound(core);
   for (const progress of core.progress) {
     if (progress.id === core.self) continue;
@@ -172,7 +172,7 @@ export function broadcastHeartbeat(core: Core): void {
  * Handles AppendEntries at a follower. `Raft.step` has ensured that the sender leads this term. The
  * reply is sent once what it acknowledges is durable.
  */
-export function handleAppend(core: Core, message: Append): void {
+export function handleAppend(core: RaftCore, message: Append): void {
   const { log } = core;
   checkAppend(message);
   if (message.prevIndex < log.commit) {
@@ -212,7 +212,7 @@ export function handleAppend(core: Core, message: Append): void {
  * Acknowledges that the log matches the leader's up to `index`. The ack is sent once that is
  * durable here.
  */
-export function ackAppend(core: Core, leader: ServerId, index: number): void {
+export function ackAppend(core: RaftCore, leader: ServerId, index: number): void {
   core.matched = Math.max(core.matched, index);
   core.sendAfterDurable.push({
     type: 'appendReply',
@@ -241,7 +241,7 @@ function checkAppend(message: Append): void {
 }
 
 /** Handles a heartbeat at a follower. The reply promises nothing durable, so it is sent at once. */
-export function handleHeartbeat(core: Core, message: Heartbeat): void {
+export function handleHeartbeat(core: RaftCore, message: Heartbeat): void {
   // A recovering replica may have lost entries that the leader believes it holds.
   commitTo(core, core.recovery === null ? message.commit : Math.min(message.commit, core.matched));
   const { readContext } = message;
@@ -258,7 +258,7 @@ export function handleHeartbeat(core: Core, message: Heartbeat): void {
  * Handles an ack or a rejection at the leader, including the ack that it sends itself after its own
  * disk write.
  */
-export function handleAppendReply(core: Core, message: AppendReply): void {
+export function handleAppendReply(core: RaftCore, message: AppendReply): void {
   const progress = progressOf(core, message.from);
   if (progress === undefined) return;
   progress.recentlyActive = true;
@@ -288,14 +288,14 @@ export function handleAppendReply(core: Core, message: AppendReply): void {
  * Commits what a quorum holds durably, if it reaches this leader's own term: an older entry may be
  * on a majority of disks and still be replaced. An entry of this term commits all before it.
  */
-export function advanceCommit(core: Core): void {
+export function advanceCommit(core: RaftCore): void {
   const reached = committable(core, (id) => matchOf(core, id));
   if (reached < core.termStart || !commitTo(core, reached)) return;
   broadcastAppend(core);
   settleMembership(core);
 }
 
-function matchOf(core: Core, id: ServerId): number {
+function matchOf(core: RaftCore, id: ServerId): number {
   return progressOf(core, id)?.match ?? 0;
 }
 
@@ -303,7 +303,10 @@ function matchOf(core: Core, id: ServerId): number {
  * Returns the highest index that satisfies the commit rule: a quorum in 2 zones, and 2 cities
  * (regions) if the membership requires that.
  */
-function committable({ voterSets, config, log }: Core, match: (id: ServerId) => number): number {
+function committable(
+  { voterSets, config, log }: RaftCore,
+  match: (id: ServerId) => number,
+): number {
   const reached = quorumReachedInZones(voterSets, match, config.zoneOf);
   if (log.membership.isWaived && reached >= log.membershipIndex) return reached;
   // Except for a waiver, an entry that drops the two-city rule must itself reach the second city.
@@ -315,7 +318,7 @@ function committable({ voterSets, config, log }: Core, match: (id: ServerId) => 
  * Handles a heartbeat reply at the leader. It allows one more append, empty if need be, so that
  * replication recovers from lost messages.
  */
-export function handleHeartbeatReply(core: Core, message: HeartbeatReply): void {
+export function handleHeartbeatReply(core: RaftCore, message: HeartbeatReply): void {
   const progress = progressOf(core, message.from);
   if (progress === undefined) return;
   progress.recentlyActive = true;

@@ -1,5 +1,5 @@
 /** Transitions between the four roles: follower, pre-candidate, candidate and leader. */
-import { type Core, drawCandidacyTicks, trace } from './core.ts';
+import { drawCandidacyTicks, type RaftCore, trace } from './core.ts';
 import { invariant } from './invariant.ts';
 import { dropForwardedReads, dropLeaderReads } from './reads.ts';
 import { firstProgress } from './reconfigure.ts';
@@ -12,7 +12,7 @@ const NO_BYTES = new Uint8Array(0);
  * Becomes a follower of `leader` in `term`, or of nobody if `leader` is 0. The log stays as it is,
  * because only a conflicting append may truncate it.
  */
-export function becomeFollower(core: Core, term: number, leader: ServerId): void {
+export function becomeFollower(core: RaftCore, term: number, leader: ServerId): void {
   invariant(term >= core.term, 'the term went backwards');
   leaveRole(core);
   if (term !== core.term) {
@@ -26,7 +26,7 @@ export function becomeFollower(core: Core, term: number, leader: ServerId): void
 }
 
 /** Becomes a pre-candidate, which keeps its term and vote, so that it disrupts nobody. */
-export function becomePreCandidate(core: Core): void {
+export function becomePreCandidate(core: RaftCore): void {
   invariant(core.role !== 'leader', 'a leader became pre-candidate');
   leaveRole(core);
   core.role = 'preCandidate';
@@ -37,7 +37,7 @@ export function becomePreCandidate(core: Core): void {
 /**
  * Becomes a candidate in the next term, and votes for itself. That vote counts once it is durable.
  */
-export function becomeCandidate(core: Core): void {
+export function becomeCandidate(core: RaftCore): void {
   invariant(core.role !== 'leader', 'a leader became candidate');
   leaveRole(core);
   core.term++;
@@ -53,7 +53,7 @@ export function becomeCandidate(core: Core): void {
  * Becomes leader and appends an empty entry, because older entries can't be committed without one
  * of the leader's own term.
  */
-export function becomeLeader(core: Core): void {
+export function becomeLeader(core: RaftCore): void {
   invariant(core.role === 'candidate', 'a non-candidate became leader');
   leaveRole(core);
   core.role = 'leader';
@@ -75,7 +75,7 @@ export function becomeLeader(core: Core): void {
  * Records a message from this term's leader: becomes its follower if need be, and resets the
  * election timer.
  */
-export function hearLeader(core: Core, leader: ServerId): void {
+export function hearLeader(core: RaftCore, leader: ServerId): void {
   invariant(core.role !== 'leader', `two leaders in term ${core.term}: ${core.self} and ${leader}`);
   if (core.role !== 'follower' || core.leader !== leader) {
     invariant(
@@ -93,14 +93,14 @@ export function hearLeader(core: Core, leader: ServerId): void {
  * Makes a follower of `leader` forget it, because its process is known to be dead. Term, vote and
  * timers stay.
  */
-export function forgetLeader(core: Core, leader: ServerId): void {
+export function forgetLeader(core: RaftCore, leader: ServerId): void {
   if (core.role !== 'follower' || leader === 0 || core.leader !== leader) return;
   dropForwardedReads(core);
   core.leader = 0;
   traceRole(core);
 }
 
-function leaveRole(core: Core): void {
+function leaveRole(core: RaftCore): void {
   dropLeaderReads(core);
   dropForwardedReads(core);
   core.votes.clear();
@@ -112,7 +112,7 @@ function leaveRole(core: Core): void {
   core.candidacyTicks = drawCandidacyTicks(core.config);
 }
 
-function traceRole(core: Core): void {
+function traceRole(core: RaftCore): void {
   trace(core, {
     kind: 'role',
     self: core.self,

@@ -2,7 +2,7 @@
  * Snapshots, for a peer whose next entry is compacted. This library handles only their metadata:
  * the caller transfers the data, and steps the message at the receiver once all of it has arrived.
  */
-import { type Core, commitTo, progressOf, trace } from './core.ts';
+import { commitTo, progressOf, type RaftCore, trace } from './core.ts';
 import { isMember } from './membership.ts';
 import type { Progress } from './progress.ts';
 import { switchMembership } from './reconfigure.ts';
@@ -13,7 +13,7 @@ import type { Membership, ServerId, Snapshot } from './types.ts';
  * Offers a peer the latest snapshot, unless the peer has been silent. It is sent no entries until
  * that has ended.
  */
-export function sendSnapshot(core: Core, progress: Progress): void {
+export function sendSnapshot(core: RaftCore, progress: Progress): void {
   if (!progress.recentlyActive) return;
   const meta = core.log.snapshot();
   // The receiver would ignore a snapshot that doesn't list it as a member. A later one will.
@@ -46,7 +46,7 @@ function mayTake(membership: Membership, server: ServerId): boolean {
  * Offers the snapshot again to a live peer after `voteRefusalTicks`, because the message may be
  * lost or the snapshot gone by now.
  */
-export function resendSnapshot(core: Core, progress: Progress): void {
+export function resendSnapshot(core: RaftCore, progress: Progress): void {
   if (core.ticks - progress.snapshotTick >= core.config.voteRefusalTicks)
     sendSnapshot(core, progress);
 }
@@ -55,7 +55,7 @@ export function resendSnapshot(core: Core, progress: Progress): void {
  * Resumes probing a peer once its snapshot has arrived (`ok`) or failed. The peer stays paused
  * until its next reply, so a failure is not retried at once.
  */
-export function snapshotEnded(core: Core, peer: ServerId, ok: boolean): void {
+export function snapshotEnded(core: RaftCore, peer: ServerId, ok: boolean): void {
   const progress = core.role === 'leader' ? progressOf(core, peer) : undefined;
   if (progress?.state !== 'snapshot') return;
   progress.becomeProbe(ok ? progress.snapshotIndex + 1 : progress.match + 1);
@@ -66,14 +66,17 @@ export function snapshotEnded(core: Core, peer: ServerId, ok: boolean): void {
  * Whether the snapshot would replace this replica's state, so that the caller must fetch its data
  * before stepping the message. False if it is stale, unusable, or already covered by the log.
  */
-export function wantsSnapshot(core: Core, { term, index, logTerm, membership }: Snapshot): boolean {
+export function wantsSnapshot(
+  core: RaftCore,
+  { term, index, logTerm, membership }: Snapshot,
+): boolean {
   const { log } = core;
   if (term < core.term || index <= log.commit) return false;
   return mayTake(membership, core.self) && !log.matches(index, logTerm);
 }
 
 /** Handles a snapshot at a follower. `Raft.step` has ensured that the sender leads this term. */
-export function handleSnapshot(core: Core, message: Snapshot): void {
+export function handleSnapshot(core: RaftCore, message: Snapshot): void {
   const { log } = core;
   const { index, logTerm, membership } = message;
   if (index <= log.commit) {

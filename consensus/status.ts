@@ -1,5 +1,5 @@
 /** A read-only view of a replica's state. */
-import { type Core, isVoter, ownTermCommitted } from './core.ts';
+import { isVoter, ownTermCommitted, type RaftCore } from './core.ts';
 import type { ProgressState } from './progress.ts';
 import type { LogPosition, Membership, RaftRole, ServerId } from './types.ts';
 
@@ -54,7 +54,7 @@ export interface RaftStatus {
   readonly peers: readonly PeerStatus[];
 }
 
-export function statusOf(core: Core): RaftStatus {
+export function statusOf(core: RaftCore): RaftStatus {
   const peers = core.progress.map(({ id, match, next, state, recentlyActive }) => ({
     id,
     match,
@@ -80,7 +80,7 @@ export function statusOf(core: Core): RaftStatus {
   };
 }
 
-function recoveryStatus({ recovery, term }: Core): RecoveryStatus | null {
+function recoveryStatus({ recovery, term }: RaftCore): RecoveryStatus | null {
   if (recovery === null) return null;
   const { held, index } = recovery;
   return { held, goal: recovery.term === term ? index : 0 };

@@ -3,7 +3,7 @@ import { isoScale } from './iso-4217.ts';
 /**
  * The fields of a ledger's definition that determine its currency. `currency` is the ledger's name.
  */
-export interface Denominated {
+export interface CurrencyFields {
   readonly currency: string;
   readonly scale: number;
   readonly currencyCode?: string | undefined;
@@ -17,7 +17,7 @@ export function currencyCodeOf({
   currency: name,
   scale,
   currencyCode,
-}: Denominated): string | null {
+}: CurrencyFields): string | null {
   if (currencyCode) return currencyCode;
   const first = name.slice(0, 3);
   const isFirst = (name === first || name === `${first}-${scale}`) && /^[A-Z]{3}$/.test(first);
@@ -30,7 +30,7 @@ export function currencyCodeOf({
  * Returns the currency label to print after a ledger's amounts: its ISO 4217 code, or else its
  * name.
  */
-export function currencyOf(ledger: Denominated): string {
+export function currencyOf(ledger: CurrencyFields): string {
   return currencyCodeOf(ledger) ?? ledger.currency;
 }
 

@@ -5,7 +5,7 @@ import { REMOTE_NOTES } from '../ledger/horizon.ts';
 import { RuleVersion } from '../ledger/layout.ts';
 import { GuardedCluster } from '../server/api/access/testing/cluster.ts';
 import { AuditCalls } from '../server/audit/calls.ts';
-import { Exports } from '../server/audit/export/exports.ts';
+import { AuditExports } from '../server/audit/export/exports.ts';
 import { EvenkeelError } from '../server/core/error.ts';
 import { ClusterVersion } from '../server/core/registry/cluster-version.ts';
 import type { ClusterHorizon } from '../server/core/registry/horizon.ts';
@@ -14,7 +14,7 @@ const SETTINGS = { administrators: [], archive: { minimumDays: 0 } };
 const REFUSAL = 'horizon_beyond_backup';
 
 /** Seals an epoch, and makes up its horizon without any backup. */
-async function newHorizon(exports: Exports): Promise<ClusterHorizon> {
+async function newHorizon(exports: AuditExports): Promise<ClusterHorizon> {
   const epoch = await exports.seal(0);
   const heads = await exports.heads(epoch);
   const ms = Math.max(...heads.map(({ time }) => Number(BigInt(time) / 1_000_000n)));
@@ -50,10 +50,10 @@ it('archives only what a backup job has stored, or an older one has fetched whol
         new AbortController().signal,
       ),
     );
-  const backups = vi.spyOn(Exports.prototype, 'backup');
+  const backups = vi.spyOn(AuditExports.prototype, 'backup');
   backups.mockRejectedValueOnce(new EvenkeelError('unavailable', 'not now'));
   await expect(backUp()).rejects.toThrow('not now');
-  const exports = backups.mock.contexts[0] as Exports;
+  const exports = backups.mock.contexts[0] as AuditExports;
   const first = await newHorizon(exports);
   await expect(client.archive(first, { ignoredFeeds: [''] })).rejects.toThrow(REFUSAL);
   await expect(client.reportFeed('', 2n ** 62n)).rejects.toThrow('name: must be');

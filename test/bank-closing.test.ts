@@ -40,7 +40,7 @@ import {
 import { reopen, sweepAndClose } from '../docs/recipes/close-account.ts';
 import { changeLimit } from '../docs/recipes/overdraft.ts';
 import { Ledger } from '../proto/evenkeel/v1/ledger_pb.ts';
-import { bytesOf, numberOf } from '../server/console/text/u128.ts';
+import { decodeU128, u128Bytes } from '../server/console/text/u128.ts';
 import { startGuarded } from './bank-guarded.ts';
 import { FIRST, newBank, refusal, SAVINGS, TERMS } from './bank-setup.ts';
 
@@ -400,14 +400,14 @@ it.each(['blocked for debits', 'closed'])(
     const api = await cluster.as('cert:cards');
     const figures = async () => {
       const { accounts } = await api.call(Ledger.method.lookupAccounts, {
-        ids: [bytesOf(accountId)],
+        ids: [u128Bytes(accountId)],
       });
       const balance = await api.call(Ledger.method.getAccountBalance, {
-        accountId: bytesOf(accountId),
+        accountId: u128Bytes(accountId),
       });
       return new Set([
-        numberOf(accounts[0]!.available),
-        numberOf(balance.available),
+        decodeU128(accounts[0]!.available),
+        decodeU128(balance.available),
         availableOf((await client.lookupAccounts([accountId]))[0]!),
         availableOf(await client.accountBalance(accountId)),
         BigInt((await clerk.bank.getCustomer({ ledger, customer: party })).available),

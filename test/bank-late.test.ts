@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, describe, expect, it, vi } from 'vitest';
-import { Collector } from '../bank/days/collecting.ts';
+import { LoanCollector } from '../bank/days/collecting.ts';
 import * as checkout from '../bank/index.ts';
 import {
   changeLoan,
@@ -112,7 +112,7 @@ describe('money that comes during the due day', () => {
     // The work notes its progress once some time has passed.
     let now = performance.now();
     vi.spyOn(performance, 'now').mockImplementation(() => (now += 200));
-    vi.spyOn(Collector.prototype, 'finish').mockRejectedValue(new Error('killed'));
+    vi.spyOn(LoanCollector.prototype, 'finish').mockRejectedValue(new Error('killed'));
     await expect(resumed()).rejects.toThrow('killed');
     vi.restoreAllMocks();
     await resumed();

@@ -1,7 +1,7 @@
 import { describe, expect, it, vi } from 'vitest';
 import { NameCode, ownAccountId, spareAccountId, TransferCode } from '../bank/basics/chart.ts';
 import { allNames, claimName, namesOf, resolveNames } from '../bank/index.ts';
-import { claimId, keyOf } from '../bank/names/claims.ts';
+import { claimId, nameKey } from '../bank/names/claims.ts';
 import { AccountFlag, accountId, ClientError, id } from '../client/index.ts';
 import { parseBorrower, partyOf } from '../cmd/bank/borrower-arg.ts';
 import { accountIdOf, parseAccount } from '../cmd/ledger/account-arg.ts';
@@ -56,7 +56,7 @@ describe('a name', () => {
     const name = 'WANTED';
     const spare = spareAccountId(ownAccountId(own.ledger, NameCode.names), 1);
     const like = {
-      ...keyOf(name),
+      ...nameKey(name),
       amount: 0n,
       code: TransferCode.name,
       userData128: own.b,
@@ -71,7 +71,7 @@ describe('a name', () => {
     await stranger.open(ownAccountId(own.ledger, NameCode.names), 1, AccountFlag.spread);
     await own.open(spare, 1, AccountFlag.spread);
     const results = await client.createTransfers([
-      { ...like, ...theirs, id: claimId(own.ledger, keyOf(name)) },
+      { ...like, ...theirs, id: claimId(own.ledger, nameKey(name)) },
       { ...like, id: id(), ledger: own.ledger, debitAccountId: own.b, creditAccountId: own.a },
       { ...like, id: id(), ledger: own.ledger, debitAccountId: spare, creditAccountId: own.a },
     ]);

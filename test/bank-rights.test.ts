@@ -32,8 +32,8 @@ import {
   resolveNames,
   workDays,
 } from '../bank/index.ts';
-import { accountsOf, grantOf } from '../bank/loans/open.ts';
-import { claimId, keyOf } from '../bank/names/claims.ts';
+import { grantOf, loanAccounts } from '../bank/loans/open.ts';
+import { claimId, nameKey } from '../bank/names/claims.ts';
 import {
   AccountFlag,
   ArchivedError,
@@ -226,7 +226,7 @@ describe('a loan that is opened again', () => {
     const loan = new Loan(institution, 8n, { ...PRICING, firstDay: FIRST });
     const { once, granting } = grantOf(loan, PRICING.limit);
     await spoil('burns', once.name);
-    await operator.createAccounts(accountsOf(loan));
+    await operator.createAccounts(loanAccounts(loan));
     await operator.transfer({ ...granting, id: derivedId(FIRST, once.name, 2 * ATTEMPTS_MAX) });
     expect((await openLoan(institution, { ...PRICING, party: 8n })).isNew).toBe(false);
     expect((await loan.balances()).undrawn).toBe(PRICING.limit);
@@ -456,7 +456,7 @@ it('finds a name only in the ledgers that the caller may read', async () => {
   };
   await cards.transfer({
     ...taking,
-    id: claimId(ledger, keyOf(name)),
+    id: claimId(ledger, nameKey(name)),
     amount: 0n,
     ledger: EUR,
     code: 1,

@@ -24,7 +24,7 @@ import { foundSuccessor } from '../sim/world/successor.ts';
 import { World } from '../sim/world/world.ts';
 import { loadOldCluster, type PromotionBounds } from '../tools/salvage/old-cluster.ts';
 import { salvage } from '../tools/salvage/salvage.ts';
-import type { Successor } from '../tools/salvage/successor.ts';
+import type { SuccessorClient } from '../tools/salvage/successor.ts';
 import type { SalvageLine } from '../tools/salvage/verdict.ts';
 
 export const EUR = 978;
@@ -181,7 +181,7 @@ export class LostCity {
     return this.world.host(this.#server).server!;
   }
 
-  get #successor(): Successor {
+  get #successor(): SuccessorClient {
     const { ledgers } = this.#running.registry.topology!;
     const send = (events: readonly Event[]) => Promise.resolve(this.call(events) as never);
     return {

@@ -15,12 +15,12 @@ import { type Day, formatDay } from '../basics/dates.ts';
 import { bookOnce, CHAIN_MAX, type IdContext, type OnceResult } from '../basics/derived-id.ts';
 import { BankError } from '../basics/error.ts';
 import {
-  balancesOf,
   type ClosingBalance,
   type ControlEntry,
   type CutOff,
-  closingOf,
+  closingBalances,
   cutsOf,
+  dayCloseOf,
   pageKey,
   SET_UP_PAGE,
   transferOf,
@@ -295,7 +295,7 @@ export class ControlRecords {
         'day_not_closed',
         `day: ${formatDay(day)} is not closed; 'evenkeel day status' names the last one that is`,
       );
-    const { cutDay, epoch } = closingOf(entry);
+    const { cutDay, epoch } = dayCloseOf(entry);
     // Two days that referred to each other's cut would deadlock here.
     if (cutDay > day)
       throw new BankError(
@@ -304,7 +304,7 @@ export class ControlRecords {
       );
     const { cuts, balances } =
       cutDay === day
-        ? { cuts: cutsOf(page), balances: balancesOf(page) }
+        ? { cuts: cutsOf(page), balances: closingBalances(page) }
         : await this.closed(cutDay);
     return { day, cutDay, epoch, cuts, balances, enteredTimestamp: entry.timestamp };
   }

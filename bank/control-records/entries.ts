@@ -263,7 +263,7 @@ export function closedEntry(day: Day, cutDay: Day, epoch: number): ControlEntry 
   };
 }
 
-export function closingOf({ userData128 }: Transfer): { cutDay: Day; epoch: number } {
+export function dayCloseOf({ userData128 }: Transfer): { cutDay: Day; epoch: number } {
   return { cutDay: Number(userData128 >> 32n), epoch: Number(BigInt.asUintN(32, userData128)) };
 }
 
@@ -289,7 +289,7 @@ export function balanceEntry(page: Day, { code, balance }: ClosingBalance): Cont
   };
 }
 
-export function balancesOf(page: readonly Transfer[]): ClosingBalance[] {
+export function closingBalances(page: readonly Transfer[]): ClosingBalance[] {
   const entries = page.filter(({ code }) => code === TransferCode.closingBalance);
   return entries.map(({ userData32: code, userData128 }) => ({
     code,

@@ -4,16 +4,16 @@
 // name, so the bank trusts no other chain.
 import { type Transfer, TransferFlag } from '../../client/index.ts';
 import {
+  type BankTransferFields,
   hasOwnId,
   OwnCode,
   siblingId,
   TransferCode,
-  type TransferFields,
 } from '../basics/chart.ts';
 import { DAY_MS } from '../basics/dates.ts';
 import { derivedId, isDerivedFrom } from '../basics/derived-id.ts';
 
-type Row = TransferFields & Pick<Transfer, 'id' | 'timestamp'>;
+type Row = BankTransferFields & Pick<Transfer, 'id' | 'timestamp'>;
 
 /**
  * Transfer ids below this fit in 64 bits, which usually means that another program chose them. But

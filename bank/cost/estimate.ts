@@ -56,7 +56,7 @@ export interface Bill {
   readonly cost: number;
 }
 
-export interface Estimate {
+export interface CostEstimate {
   /** Cost by what the loan used. Its disk space is priced for the whole retention period. */
   readonly used: Bill;
   /**
@@ -72,7 +72,7 @@ const GB_BYTES = 1e9;
 const YEAR_MONTHS = 12;
 const YEAR_DAYS = 365;
 
-export function estimate(loan: Footprint, measured: Measured, prices: Prices): Estimate {
+export function estimate(loan: Footprint, measured: Measured, prices: Prices): CostEstimate {
   const bill = (cpuSeconds: number, bytes: number, years: number): Bill => {
     const cpuCost = (cpuSeconds / HOUR_SECONDS) * prices.coreHour;
     const diskCost = (bytes / GB_BYTES) * years * YEAR_MONTHS * prices.gbMonth;

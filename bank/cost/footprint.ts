@@ -1,7 +1,7 @@
 import { type AccountTransfer, ArchivedError, type TrialBalance } from '../../client/index.ts';
 import { BorrowerCode, LaterBorrowerCode, OwnCode, TransferCode } from '../basics/chart.ts';
 import type { Loan } from '../loans/loan.ts';
-import { loanNumberOf } from '../statements/line.ts';
+import { bookedLoanOf } from '../statements/line.ts';
 import type { Footprint } from './estimate.ts';
 
 /**
@@ -23,7 +23,7 @@ export async function footprintOf(loan: Loan): Promise<Footprint> {
     try {
       // The current account also has the transfers of the borrower's other loans.
       for await (const row of client.statement(accountId, { reversed: true }))
-        if ((loanNumberOf(row) ?? loan.number) === loan.number) transfers.add(row.id);
+        if ((bookedLoanOf(row) ?? loan.number) === loan.number) transfers.add(row.id);
     } catch (error) {
       if (!(error instanceof ArchivedError)) throw error;
       horizon = error.horizon;

@@ -30,7 +30,7 @@ const NAMED_MAX = 100;
  * The charges, collections, interest postings and payouts that end-of-day processing could not
  * book: their count, and the first one's message.
  */
-export interface Refusals {
+export interface DayEndRefusals {
   count: number;
   first: string;
   /**
@@ -52,7 +52,7 @@ export class DayTally {
    */
   charges = 0;
   postings = 0;
-  readonly refusals: Refusals = { count: 0, first: '' };
+  readonly refusals: DayEndRefusals = { count: 0, first: '' };
   readonly strays: StrayFilter;
 
   constructor(strays: StrayFilter) {

@@ -24,7 +24,7 @@ import type { WithAccount } from './strays.ts';
  * Finds the instalment loans that need processing after a day's close, and then charges and
  * collects what is due on them.
  */
-export class Collector {
+export class LoanCollector {
   readonly #institution: Institution;
   readonly #present: BankState;
   readonly #day: Day;

@@ -20,13 +20,13 @@ import type { Loan } from '../loans/loan.ts';
 import { forAccountsAt } from './accounts-at.ts';
 import {
   chargeLines,
+  type DayEndRefusals,
   DayTally,
   LOANS_A_BATCH,
   postDeposits,
-  type Refusals,
   UnitBatcher,
 } from './charging.ts';
-import { Collector } from './collecting.ts';
+import { LoanCollector } from './collecting.ts';
 import { overdraftsAmong, workOverdrafts } from './overdrafts.ts';
 import type { WorkPace } from './pace.ts';
 import { DayProgress, DayStage } from './progress.ts';
@@ -48,7 +48,7 @@ export interface WorkedDay {
    * Bookings that were refused, for example because an account is closed. A later day's processing
    * retries them.
    */
-  readonly refusals: Readonly<Refusals>;
+  readonly refusals: Readonly<DayEndRefusals>;
   /**
    * Results for deposits, present only if the bank has deposit products. `postings` counts interest
    * payments and payouts at maturity, and `totals` has the day's accrual for each product.
@@ -75,7 +75,7 @@ interface DayWork {
   readonly interest: DayInterest;
   readonly outcomes: DayTally;
   readonly progress: DayProgress;
-  readonly collector: Collector;
+  readonly collector: LoanCollector;
   /** Reports progress, after more loans or deposits are done. */
   readonly onProgress: () => void;
 }
@@ -111,7 +111,7 @@ export async function* workDays(
     if (resumes) await progress.resume();
     const worked = await workDay({
       ...{ institution, present, day, pace, interest, outcomes, progress },
-      collector: new Collector(institution, present, day, pace),
+      collector: new LoanCollector(institution, present, day, pace),
       onProgress: () => onProgress(day, outcomes.loans + outcomes.deposits),
     });
     await institution.controlRecords.enter(day, 'the work', [workedEntry(day)]);

@@ -11,7 +11,7 @@ import { endOfLimit } from '../overdrafts/limit.ts';
 import type { Deposit } from './deposit.ts';
 import { mismatch } from './open.ts';
 import {
-  closingOf,
+  closingTransfer,
   type DepositPosting,
   postingKey,
   postingsUpTo,
@@ -187,6 +187,6 @@ function chainOf(
     ...endOfLimit(institution, state),
     ...paid.filter(({ amount }) => amount > 0n),
     sweepOf(deposit),
-    { ...closingOf(deposit, penalty), id: closingId },
+    { ...closingTransfer(deposit, penalty), id: closingId },
   ];
 }

@@ -22,7 +22,7 @@ import {
 import { termOn } from '../interest/deposit-term.ts';
 import { type Terms, termsOn } from '../interest/terms.ts';
 import { type ChargeState, userDataOf } from '../loans/charged.ts';
-import { balanceOf } from '../loans/uncharged.ts';
+import { netPrincipal } from '../loans/uncharged.ts';
 import type { Deposit } from './deposit.ts';
 import { amountOfTerm, balanceOn, type DepositState } from './state.ts';
 
@@ -117,7 +117,7 @@ function takenOf(state: DepositState, through: Day, added: bigint): bigint {
   // A seizure by a creditor lowers the principal, and is not made up from the interest.
   const kept = min(opened ?? 0n, amountOfTerm(state, through));
   const beyond = max(balanceOn(principal, through) - kept, 0n) + added;
-  const free = balanceOf(principal) + added - account.debitsPending + (lock?.amount ?? 0n);
+  const free = netPrincipal(principal) + added - account.debitsPending + (lock?.amount ?? 0n);
   return max(min(beyond, free), 0n);
 }
 
@@ -235,7 +235,7 @@ export function sweepOf(deposit: Deposit): NewTransfer {
  * Builds the pending transfer that closes a deposit's account for good, with the penalty in
  * `userData128`.
  */
-export function closingOf(deposit: Deposit, penalty: bigint): NewTransfer {
+export function closingTransfer(deposit: Deposit, penalty: bigint): NewTransfer {
   const closing = deposit.transfer(
     TransferCode.depositClosed,
     deposit.account('principal'),

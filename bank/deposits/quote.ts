@@ -5,7 +5,7 @@ import type { BankState } from '../institution/institution.ts';
 import { contractOn, rateOf } from '../interest/deposit-interest.ts';
 import { termOn } from '../interest/deposit-term.ts';
 import { divide, type Terms, termsOn } from '../interest/terms.ts';
-import { balanceOf } from '../loans/uncharged.ts';
+import { netPrincipal } from '../loans/uncharged.ts';
 import type { Deposit } from './deposit.ts';
 import { postingsUpTo } from './posting.ts';
 import { amountOfTerm, BLOCKED, type DepositState } from './state.ts';
@@ -63,7 +63,7 @@ export function quoteOf(
   }));
   const { gross: interest, tax } = sumOf(coming);
   const kept = penalty ?? penaltyOf(after, [...posted, ...coming], terms, today);
-  const paidOut = balanceOf(after.principal) - kept;
+  const paidOut = netPrincipal(after.principal) - kept;
   return { day: today, interest, tax, penalty: kept, paidOut };
 }
 
@@ -118,7 +118,7 @@ function penaltyOf(
   const { contract } = deposit;
   const { start, maturity } = termOn(contract, today);
   const { dayCount, deposit: rules } = termsOfTerm(deposit, terms, today);
-  const [rule, balance] = [rules!.penalty, balanceOf(state.principal)];
+  const [rule, balance] = [rules!.penalty, netPrincipal(state.principal)];
   const isEarly = today < (maturity ?? 0) && today > (endOfGrace(deposit, terms, today) ?? 0);
   if (rule === undefined || !isEarly || balance <= 0n) return 0n;
   const amount = amountOfTerm(state, today);

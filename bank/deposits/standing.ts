@@ -6,7 +6,7 @@ import { contractOn, postingDayAfter, tierOf } from '../interest/deposit-interes
 import { termOn } from '../interest/deposit-term.ts';
 import { termsOn } from '../interest/terms.ts';
 import { isCharge } from '../loans/charged.ts';
-import { balanceOf } from '../loans/uncharged.ts';
+import { netPrincipal } from '../loans/uncharged.ts';
 import type { Deposit } from './deposit.ts';
 import { postingsUpTo } from './posting.ts';
 import {
@@ -72,7 +72,7 @@ export async function depositStandingOf(deposit: Deposit): Promise<DepositStandi
   const term = termOn(contract, day);
   const amount = amountOfTerm(postingsUpTo(state, today - 1, terms).after, day);
   const { fixedRate } = contractOn(terms, contract, amount, day);
-  const balance = balanceOf(state.principal);
+  const balance = netPrincipal(state.principal);
   const { rate, deposit: rulesNow } = termsOn(
     terms,
     contract.product,

@@ -11,11 +11,11 @@ import { type BankError, reasonOf, refused } from '../basics/error.ts';
 import type { BankState } from '../institution/institution.ts';
 import { isPostingDay } from '../interest/deposit-interest.ts';
 import type { Terms } from '../interest/terms.ts';
-import { isRefusal } from '../loans/charge.ts';
+import { isLoanRefusal } from '../loans/charge.ts';
 import { untilBooked } from '../loans/version.ts';
 import type { Deposit } from './deposit.ts';
 import {
-  closingOf,
+  closingTransfer,
   type DepositPosting,
   lockOf,
   postingKey,
@@ -103,7 +103,7 @@ export async function workDeposits(
       try {
         return Number(booked[i]) + (await workAlone(deposits[i]!, last, present));
       } catch (error) {
-        if (isRefusal(error)) return error;
+        if (isLoanRefusal(error)) return error;
         throw error;
       }
     }),
@@ -260,5 +260,5 @@ function payOutOf(
       ? [sweepOf(deposit)]
       : [];
   const isKept = (account.flags & BLOCKED) !== 0 || debitsPending + account.creditsPending > 0n;
-  return isKept ? sweep : [sweepOf(deposit), closingOf(deposit, 0n)];
+  return isKept ? sweep : [sweepOf(deposit), closingTransfer(deposit, 0n)];
 }

@@ -7,7 +7,7 @@ import { hasOwnId, OwnCode, TransferCode } from '../basics/chart.ts';
 import type { Day } from '../basics/dates.ts';
 import type { Pricing } from '../interest/accrual.ts';
 import type { Loan } from '../loans/loan.ts';
-import { recordOf } from '../loans/order.ts';
+import { dataRecord } from '../loans/order.ts';
 
 /**
  * An override of the yearly rate, in millionths, at which end-of-day processing accrues a loan's
@@ -24,7 +24,7 @@ export interface AccrualRate {
  */
 export function accrualTransfer(loan: Loan, rate: number | null): NewTransfer {
   return {
-    ...recordOf(loan, TransferCode.accrual, loan.institution.clock.newId(), 0n),
+    ...dataRecord(loan, TransferCode.accrual, loan.institution.clock.newId(), 0n),
     userData64: BigInt((rate ?? -1) + 1),
   };
 }

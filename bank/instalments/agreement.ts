@@ -2,7 +2,7 @@ import { checkedLayout, pack, unpack } from '../basics/bits.ts';
 import type { BankState } from '../institution/institution.ts';
 import { type Pricing, rateOf } from '../interest/accrual.ts';
 import { DEBTS, EARLY, ROUNDINGS, withBackdated } from '../interest/terms.ts';
-import type { UserData } from '../loans/contract.ts';
+import type { ContractData } from '../loans/contract.ts';
 import type { Loan } from '../loans/loan.ts';
 import { type Agreement, type DatedRate, METHODS } from '../schedule/agreement.ts';
 import type { LoanEvent } from './events.ts';
@@ -40,7 +40,7 @@ export function timingIn(
   return { start, count, every, step, dayCount, isFixed, ...first };
 }
 
-export function userDataOfAgreement(agreement: Agreement): UserData {
+export function userDataOfAgreement(agreement: Agreement): ContractData {
   const [first, second, third] = agreement.repayment.map((debt) => DEBTS.indexOf(debt));
   const userData64 = pack(FIELDS, {
     ...agreement,
@@ -54,7 +54,10 @@ export function userDataOfAgreement(agreement: Agreement): UserData {
   return { userData32: 0, userData64, userData128: agreement.balloon };
 }
 
-export function agreementOf({ contract }: Loan, { userData64, userData128 }: UserData): Agreement {
+export function agreementOf(
+  { contract }: Loan,
+  { userData64, userData128 }: ContractData,
+): Agreement {
   const { isFixed: _, ...timing } = contract.instalments!;
   const fields = unpack(FIELDS, userData64);
   return {

@@ -26,7 +26,7 @@ import { uncollectedOf } from './on-time.ts';
 import { nonZero } from './postings.ts';
 import { type NeededVersions, switchRules } from './rule-switch.ts';
 import { type LoanSchedule, scheduleFrom } from './schedule.ts';
-import { type Settlement, settle } from './settle.ts';
+import { type LoanSettlement, settle } from './settle.ts';
 
 /**
  * A command on an instalment loan, such as a repayment or a waiver: its id, the conditions for
@@ -147,7 +147,7 @@ async function earlierBooking(loan: Loan, { head, note }: EventOrder) {
  * Computes the event and the linked transfers of a command on a loan, or its refusal. The first
  * transfer has the caller's id, for idempotency.
  */
-function chainOf(state: LoanState, order: EventOrder): Settlement | BankError {
+function chainOf(state: LoanState, order: EventOrder): LoanSettlement | BankError {
   const { what, head, graceMs, mayFollowWriteOff, decide, before, after } = order;
   const { loan, events } = state.history;
   if (loan.contract.isImported && payoutIn(events) === undefined)
@@ -185,7 +185,7 @@ function chainOf(state: LoanState, order: EventOrder): Settlement | BankError {
  * them, and the current account has the funds. Returns them, ready to send, or a refusal. `what`
  * names the command in errors.
  */
-export function checkFunds(what: string, state: LoanState, settled: Settlement) {
+export function checkFunds(what: string, state: LoanState, settled: LoanSettlement) {
   const funds = -unreservedOf(accountIn(state, 'current')!);
   const transfers =
     blockOn(what, nonZero(settled.transfers), state.accounts) ??

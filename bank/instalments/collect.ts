@@ -13,10 +13,10 @@ import { BankError, hiddenCode, reasonOf, refused } from '../basics/error.ts';
 import { inParallel } from '../basics/in-parallel.ts';
 import type { BankState } from '../institution/institution.ts';
 import { enterVersion3, termsNeedV3 } from '../institution/version.ts';
-import { isRefusal } from '../loans/charge.ts';
+import { isLoanRefusal } from '../loans/charge.ts';
 import { createMemoAccounts, missingMemoAccounts } from '../loans/claim.ts';
 import type { Loan } from '../loans/loan.ts';
-import { balanceOf, unchargedOf } from '../loans/uncharged.ts';
+import { netPrincipal, unchargedOf } from '../loans/uncharged.ts';
 import {
   firstIdOfVersion,
   READ_AGAIN,
@@ -33,7 +33,7 @@ import { completeHistories, lastDayOf, readNewestEvents } from './history.ts';
 import { accountIn, amortizationOn, isCurrent, type LoanState, readLoan } from './loan-state.ts';
 import { ACCOUNTS_AT_ONCE, onTimeMoneyOf } from './on-time.ts';
 import { memoTransfer } from './postings.ts';
-import { type Settlement, settle } from './settle.ts';
+import { type LoanSettlement, settle } from './settle.ts';
 
 /**
  * Outcome of one loan's direct debit: true if something was booked, false if there was nothing to
@@ -41,7 +41,7 @@ import { type Settlement, settle } from './settle.ts';
  */
 export type CollectResult = boolean | BankError;
 
-type Planned = Settlement | BankError | null;
+type Planned = LoanSettlement | BankError | null;
 type PlanFn = (state: LoanState) => Promise<Planned>;
 
 const WHAT = 'the collection';
@@ -184,7 +184,7 @@ function collectAlone(loan: Loan, plan: PlanFn): Promise<CollectResult> {
     const mayPass = /^(exists|exceeds_)|_blocked$/.test(reason);
     return mayPass ? READ_AGAIN : markOverdue(state, refused(WHAT, results));
   }).catch((error: unknown) => {
-    if (isRefusal(error)) return error;
+    if (isLoanRefusal(error)) return error;
     throw error;
   });
 }
@@ -219,7 +219,7 @@ async function readLoans(loans: readonly Loan[]): Promise<LoanState[]> {
   ]);
   const histories = await completeHistories(
     newest,
-    uncharged.map(({ principal }) => balanceOf(principal)),
+    uncharged.map(({ principal }) => netPrincipal(principal)),
   );
   const byId = new Map(found.map((account) => [account.id, account]));
   const pricings = await Promise.all(

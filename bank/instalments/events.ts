@@ -11,7 +11,7 @@ import type { Day } from '../basics/dates.ts';
 import { isDerivedFrom } from '../basics/derived-id.ts';
 import { RATE_MAX } from '../interest/terms.ts';
 import type { Loan } from '../loans/loan.ts';
-import { recordOf } from '../loans/order.ts';
+import { dataRecord } from '../loans/order.ts';
 import { ARREARS_RULES, type Change } from '../schedule/change.ts';
 import type { FeeShare } from '../schedule/fees.ts';
 import type { LoanCheckpoint } from '../schedule/start-options.ts';
@@ -210,7 +210,7 @@ export function detailTransfers(
   return details
     .filter(({ amount }) => amount > 0n)
     .map(({ key, amount }) => ({
-      ...recordOf(loan, code, loan.institution.clock.newId(), amount),
+      ...dataRecord(loan, code, loan.institution.clock.newId(), amount),
       userData32: key,
     }));
 }

@@ -122,7 +122,7 @@ export function replay(
       .filter(isAhead)
       .flatMap(({ change }) => change ?? [])
       .sort((a, b) => a.day - b.day),
-    takenOver: draw?.imported && takenOverOf(agreement, draw.imported, draw.day),
+    imported: draw?.imported && importedStateOf(agreement, draw.imported, draw.day),
   };
   const first = resumed?.day ?? (draw?.kind === 'draw' ? draw.day : agreement.start);
   const opening = principal ?? draw?.amount ?? 0n;
@@ -173,8 +173,8 @@ export function applyEvent(amortization: Amortization, event: LoanEvent): Debts 
   if (kind === 'write-off') amortization.writeOff();
   // A waiver booked by release 0.4.0 names no fees, and takes whichever are owed.
   if (kind === 'waiver of fees')
-    amortization.relieve('waived', shares ?? amortization.fees.sharesOf('waived', amount));
-  if (kind === 'refund') amortization.relieve('refunded', shares!);
+    amortization.waiveOrRefund('waived', shares ?? amortization.fees.sharesOf('waived', amount));
+  if (kind === 'refund') amortization.waiveOrRefund('refunded', shares!);
   if (kind === 'waiver of interest') amortization.waiveInterest(amount);
   const paid = isPayment(event) ? amortization.pay(amount) : null;
   // Only collections charge late fees. So a backdated payment removes one, and no backdated event
@@ -188,7 +188,7 @@ export function applyEvent(amortization: Amortization, event: LoanEvent): Debts 
  * Returns an imported loan's opening state. Its arrears are divided evenly among the due days since
  * the oldest unpaid one.
  */
-function takenOverOf(agreement: Agreement, imported: ImportDetails, day: Day): ImportedState {
+function importedStateOf(agreement: Agreement, imported: ImportDetails, day: Day): ImportedState {
   const { instalment: size, arrears: all, arrearsInterest, fees } = imported;
   const since = Number(imported.arrearsSince);
   const dues = all === 0n ? [] : [since];

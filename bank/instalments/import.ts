@@ -35,7 +35,7 @@ import { dueDay, isDueOn } from '../interest/periods.ts';
 import { createMemoAccounts } from '../loans/claim.ts';
 import { assertNumber, Loan } from '../loans/loan.ts';
 import { ownAccountsOf } from '../loans/open.ts';
-import { recordOf } from '../loans/order.ts';
+import { dataRecord } from '../loans/order.ts';
 import { type LoanVersion, sendRecord } from '../loans/version.ts';
 import { isWithin } from '../schedule/agreement.ts';
 import { agreementOf, userDataOfAgreement } from './agreement.ts';
@@ -48,7 +48,7 @@ import { assertValid } from './open.ts';
 import { nonZero } from './postings.ts';
 import { agreementFor, onDueDay, pricingFor, type RunningLoan } from './running-loan.ts';
 import { repriceEvent } from './servicing.ts';
-import { type Settlement, settle } from './settle.ts';
+import { type LoanSettlement, settle } from './settle.ts';
 
 /** Preview of how one running loan would be imported. */
 export interface ImportPlan {
@@ -125,7 +125,7 @@ export class LoanImport {
         const { history } = state;
         const nextDue = dueDay(history.agreement, 1);
         const amortization = amortizationWith(state, event, Math.min(event.day, nextDue - 1));
-        const { running, due, last } = amortization;
+        const { accruedNotDue, due, last } = amortization;
         amortization.advanceTo(nextDue);
         return {
           isKnown,
@@ -134,7 +134,7 @@ export class LoanImport {
           nextDue,
           next: amortization.due - due,
           last: last.size,
-          running,
+          running: accruedNotDue,
         };
       } catch (error) {
         if (error instanceof BankError) return error;
@@ -314,7 +314,7 @@ async function sendImport(
   const name = `the import of account ${loan.account('undrawn')}`;
   const ids = [name, `${secret}/${name}`].map((one) => derivedId(loan.contract.firstDay, one, 0));
   for (let tries = 0; ; tries += 1) {
-    const head = recordOf(loan, TransferCode.imported, ids[tries] ?? clock.newId(), 0n);
+    const head = dataRecord(loan, TransferCode.imported, ids[tries] ?? clock.newId(), 0n);
     const results = await sendRecord(loan, version, [head, record, ...rest], 1);
     if (reasonOf(results) === 'created') return true;
     if (results[1]!.status.startsWith('exists')) return false;
@@ -327,7 +327,7 @@ async function sendImport(
  * Computes the postings for importing a loan from another system. Interest accrued before the
  * import's as-of day is credited to the `migration` account, and later interest to income.
  */
-function settleImport(state: LoanState, event: NewLoanEvent, migration: bigint): Settlement {
+function settleImport(state: LoanState, event: NewLoanEvent, migration: bigint): LoanSettlement {
   const settledOn = (today: Day) => {
     const settled = settle({ ...state, today }, () => event, migration)!;
     if (settled instanceof BankError) throw settled;

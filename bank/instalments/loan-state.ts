@@ -4,7 +4,7 @@ import type { BankState } from '../institution/institution.ts';
 import type { Pricing } from '../interest/accrual.ts';
 import type { Loan } from '../loans/loan.ts';
 import { readRecent } from '../loans/recent.ts';
-import type { Uncharged } from '../loans/uncharged.ts';
+import type { ChargeBasis } from '../loans/uncharged.ts';
 import { nextVersion } from '../loans/version.ts';
 import type { Amortization } from '../schedule/amortization.ts';
 import type { FeeShare } from '../schedule/fees.ts';
@@ -20,7 +20,7 @@ import { type LoanHistory, readHistory, replay } from './history.ts';
  */
 export interface LoanState extends BankState {
   readonly history: LoanHistory;
-  readonly uncharged: Uncharged;
+  readonly uncharged: ChargeBasis;
   /**
    * The loan's interest terms, with any overrides of the rate at which end-of-day processing has
    * accrued it.

@@ -19,7 +19,7 @@ import type { Repayment } from '../loans/draft.ts';
 import { feeOf, transfersOfDraw } from '../loans/draw.ts';
 import { type Loan, nameOf, unreservedOf } from '../loans/loan.ts';
 import type { AmountReceipt } from '../loans/order.ts';
-import { type BookedOrder, type Order, type Receipt, recordOf } from '../loans/order.ts';
+import { type BookedOrder, dataRecord, type Order, type Receipt } from '../loans/order.ts';
 import { alreadyReversed, type Reversal, repaymentUnknown } from '../loans/reverse.ts';
 import { headOfWriteOff, type WriteOff } from '../loans/write-off.ts';
 import { assertAgreement } from '../schedule/agreement.ts';
@@ -95,7 +95,7 @@ export function repaymentOrder(loan: Loan, repayment: Repayment, day?: Day): Eve
   const [cash, current] = [loan.institution.own('cash'), loan.account('current')];
   const what = day === undefined ? 'the repayment' : 'the correction';
   const head = {
-    ...recordOf(loan, TransferCode.instalmentRepayment, id, amount),
+    ...dataRecord(loan, TransferCode.instalmentRepayment, id, amount),
     userData64:
       (paysIn ? RepaymentFlag.paysIn : 0n) |
       (lowersInstalment ? RepaymentFlag.lowersInstalment : 0n),
@@ -164,7 +164,7 @@ export async function reverseEvent(
     ...recoveryReversal(loan, id, recovery?.recovered ?? 0n),
     ...(wasPaidIn ? [loan.transfer(TransferCode.returned, current, cash, amount)] : []),
   ];
-  const head = recordOf(loan, TransferCode.instalmentReversal, id, repaymentId);
+  const head = dataRecord(loan, TransferCode.instalmentReversal, id, repaymentId);
   const mayFollowWriteOff = recovery !== null;
   const order = { what: 'the reversal', head, note, graceMs: 0, mayFollowWriteOff, decide, after };
   return { isNew: (await bookEvent(loan, order)).isNew, day, amount };

@@ -47,16 +47,25 @@ interface LoanTotals extends Record<'paid' | 'shifted' | 'waived' | 'lost', Debt
  * Returns a copy of the loan's running totals, which later changes of `amortization` do not affect.
  */
 export function totalsOf(amortization: Amortization): LoanTotals {
-  const { owed, paid, shifted, waived, lost, lostSuspended, refunded, capitalised } = amortization;
+  const { owed, paid, reallocated, waived, writtenOff, writtenOffSuspense, refunded, capitalised } =
+    amortization;
   const { fees, interest } = amortization.suspended;
   return {
-    ...{ paid: { ...paid }, shifted: { ...shifted }, waived: { ...waived }, lost: { ...lost } },
-    interest: owed.interest + paid.interest + waived.interest + lost.interest + capitalised,
+    ...{
+      paid: { ...paid },
+      shifted: { ...reallocated },
+      waived: { ...waived },
+      lost: { ...writtenOff },
+    },
+    interest: owed.interest + paid.interest + waived.interest + writtenOff.interest + capitalised,
     lateCharges: amortization.lateness.charged,
     refunded,
     capitalised,
-    suspended: { fees: fees + lostSuspended.fees, interest: interest + lostSuspended.interest },
-    lostSuspended: { ...lostSuspended },
+    suspended: {
+      fees: fees + writtenOffSuspense.fees,
+      interest: interest + writtenOffSuspense.interest,
+    },
+    lostSuspended: { ...writtenOffSuspense },
   };
 }
 
@@ -85,7 +94,7 @@ export function postingsSince(
     // Capitalisation lowers the due interest and raises the principal. So it must precede all other
     // transfers that lower a debt.
     ...nonZero([loan.transfer(capitalised, principal, interest, is.capitalised - was.capitalised)]),
-    ...interestPostings(state, is.interest - was.interest, now.running, income),
+    ...interestPostings(state, is.interest - was.interest, now.accruedNotDue, income),
     ...nonZero([
       loan.transfer(lateCharge, fees, feeIncome, is.lateCharges - was.lateCharges),
       ...DEBTS.flatMap((debt) => debtPostings(loan, debt, was, is, valueDay)),

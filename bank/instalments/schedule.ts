@@ -130,10 +130,10 @@ export async function scheduleFrom(
   const day = writeOff?.day ?? on ?? today;
   const { amortization, payments } = replay(history, present, events, Math.min(day, today));
   amortization.advanceUnpaidTo(day);
-  const { owed, running, due, payOff, unpaidSince, lateness } = amortization;
+  const { owed, accruedNotDue, due, payOff, unpaidSince, lateness } = amortization;
   const suspended = amortization.suspended.fees + amortization.suspended.interest;
   const amounts = {
-    owed: { ...owed, running },
+    owed: { ...owed, running: accruedNotDue },
     due,
     payOff:
       payOff + (day === today && !writeOff ? await feesToCome(loan, amortization, today) : 0n),

@@ -12,7 +12,7 @@ import { readCredit } from '../loans/credit.ts';
 import type { Loan } from '../loans/loan.ts';
 import { nameOf } from '../loans/loan.ts';
 import type { AmountReceipt } from '../loans/order.ts';
-import { type OrderNote, type Receipt, recordOf } from '../loans/order.ts';
+import { dataRecord, type OrderNote, type Receipt } from '../loans/order.ts';
 import {
   amountToRefund,
   amountToWaive,
@@ -116,7 +116,7 @@ export function changeOrder(loan: Loan, { id, from, note, ...terms }: NewTerms):
       throw error;
     }
   };
-  const head = recordOf(loan, TransferCode.change, id, userDataOfChange(terms, from ?? 0));
+  const head = dataRecord(loan, TransferCode.change, id, userDataOfChange(terms, from ?? 0));
   return { what: 'the change', head, note, graceMs: 0, needsVersion2: true, decide };
 }
 
@@ -128,7 +128,7 @@ export function waiveEvent(loan: Loan, waiver: Waiver): Promise<AmountReceipt> {
     if (debt === 'fees' && (hasRulesV3(state) || fee !== undefined))
       return reliefEvent('waived', today, amortization, fee, amountOf);
     const amount = amountOf(
-      amortization.owed[debt] + (debt === 'interest' ? amortization.running : 0n),
+      amortization.owed[debt] + (debt === 'interest' ? amortization.accruedNotDue : 0n),
     );
     return amount instanceof BankError ? amount : { kind: `waiver of ${debt}`, day: today, amount };
   };
@@ -190,7 +190,7 @@ export function cancelEvent(loan: Loan, { id, note }: Omit<Undoing, 'orderId'>):
       `loan: ${nameOf(loan)} was cancelled under another id; nothing more is needed`,
     );
   };
-  const head = recordOf(loan, TransferCode.cancelled, id, 0n);
+  const head = dataRecord(loan, TransferCode.cancelled, id, 0n);
   const what = 'the cancellation';
   return bookEvent(loan, { what, head, note, needsVersion2: true, decide, before: lapseOf });
 }
@@ -233,7 +233,7 @@ export async function undoEvent(loan: Loan, { id, orderId = 0n, note }: Undoing)
     return { kind: 'reversal', day: event!.day, amount: BigInt(event!.version) };
   };
   const after = () => (claim === null ? [] : [closingOfClaim(loan)]);
-  const head = recordOf(loan, TransferCode.undo, id, orderId);
+  const head = dataRecord(loan, TransferCode.undo, id, orderId);
   const rules = { graceMs: 0, mayFollowWriteOff: true, needsVersion2: true };
   return bookEvent(loan, { what: 'the undoing', head, note, ...rules, decide, after });
 }
@@ -257,7 +257,7 @@ export async function repriceEvent(loan: Loan, { backdated, today }: BankState):
   // A deterministic id lets disaster recovery recognise a repeated repricing. Never change this
   // string.
   const name = `the backdated rate ${backdated.length} of account ${loan.account('undrawn')}`;
-  const head = recordOf(loan, TransferCode.repriced, derivedId(today, name, 0), 0n);
+  const head = dataRecord(loan, TransferCode.repriced, derivedId(today, name, 0), 0n);
   return (
     await bookEvent(loan, {
       what: 'the backdated rate',

@@ -230,10 +230,10 @@ function happen(
     }));
   } else if (kind === 'fee') books.book(() => ({ kind, day: today, amount: share }));
   else if (kind === 'waive' && shift === 0)
-    books.book(({ owed, running }) => ({
+    books.book(({ owed, accruedNotDue }) => ({
       kind: 'waiver of interest',
       day: today,
-      amount: ((owed.interest + running) * share) / 100n,
+      amount: ((owed.interest + accruedNotDue) * share) / 100n,
     }));
   else if (kind === 'waive' || kind === 'refund') {
     books.book(({ fees }) => ({

@@ -6,7 +6,7 @@ import { BankError } from '../basics/error.ts';
 import { rateOf } from '../interest/accrual.ts';
 import { DEBTS, type Debt, type Debts, termsOn } from '../interest/terms.ts';
 import { ACCOUNT_OF_DEBT } from '../loans/loan.ts';
-import { balanceOf } from '../loans/uncharged.ts';
+import { netPrincipal } from '../loans/uncharged.ts';
 import { versionRecord } from '../loans/version.ts';
 import type { Amortization } from '../schedule/amortization.ts';
 import { accrualTransfer } from './accruals.ts';
@@ -31,7 +31,7 @@ import {
 import { debitsFirst, memoTransfer, nonZero, postingsSince, totalsOf } from './postings.ts';
 
 /** A new event of an instalment loan, with the transfers that book it as one atomic chain. */
-export interface Settlement {
+export interface LoanSettlement {
   readonly event: NewLoanEvent;
   /**
    * The transfer of 0 that stores the event. Its id derives from the loan's next version number, so
@@ -59,7 +59,7 @@ export function settle(
   state: LoanState,
   decide: (amortization: Amortization, isBehind: boolean) => NewLoanEvent | BankError | null,
   income = state.history.loan.institution.own('interestIncome'),
-): Settlement | BankError | null {
+): LoanSettlement | BankError | null {
   // 1. Replay what is booked, and check it against the accounts.
   const before = amortizationOn(state, lastDayOf(state.history));
   const mismatch = mismatchOf(state, before.owed);
@@ -111,7 +111,7 @@ function mismatchOf(state: LoanState, owed: Debts): BankError | null {
   const booked = {
     fees: debitBalance(accountIn(state, 'feesDue')!),
     interest: debitBalance(state.uncharged.interestDue),
-    principal: balanceOf(state.uncharged.principal),
+    principal: netPrincipal(state.uncharged.principal),
   };
   const debt = DEBTS.find((one) => booked[one] !== owed[one]);
   if (debt === undefined) return null;
@@ -145,12 +145,12 @@ function netDebit(transfers: readonly NewTransfer[], account: bigint): bigint {
  * without a new event, such as an instalment that fell due or a late fee.
  */
 function advanceToToday(state: LoanState, amortization: Amortization): boolean {
-  const [{ nextDue, capitalised }, shifted] = [amortization, amortization.shifted.fees];
+  const [{ nextDue, capitalised }, shifted] = [amortization, amortization.reallocated.fees];
   amortization.advanceTo(state.today);
   const isBehind =
     amortization.nextDue !== nextDue ||
     amortization.capitalised !== capitalised ||
-    amortization.shifted.fees !== shifted ||
+    amortization.reallocated.fees !== shifted ||
     amortization.lateFeesDue > 0n ||
     rateToRecord(state, state.history.events, amortization) !== undefined;
   return isBehind && amortization.payOff > 0n;

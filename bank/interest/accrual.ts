@@ -1,6 +1,6 @@
 import { type Day, daysFrom, partsOf } from '../basics/dates.ts';
 import { type DayCount, partsBetween, YEAR_PARTS } from './day-count.ts';
-import { indexOn, periodAt, type Timing } from './periods.ts';
+import { type DueTiming, indexOn, periodAt } from './periods.ts';
 import { divide, type Rounding, type Terms, termsOn } from './terms.ts';
 
 /**
@@ -25,7 +25,7 @@ export interface Pricing {
    * An instalment loan's due days and day count; undefined for a credit line. If `isFixed`,
    * `margin` is the whole rate.
    */
-  readonly instalments?: Timing & { readonly dayCount: DayCount; readonly isFixed: boolean };
+  readonly instalments?: DueTiming & { readonly dayCount: DayCount; readonly isFixed: boolean };
   /**
    * Yearly rates, in millionths, at which the loan's interest is accrued instead of the contract's,
    * each from its day on, such as 0 on non-accrual. Null returns to the contract's rate.
@@ -69,7 +69,7 @@ export function rateOf({ rate }: Terms, { margin, instalments }: Pricing): numbe
  * Returns a loan's interest periods: its instalments' periods, or for a credit line the months
  * between its due dates.
  */
-export function timingOf({ dueDate, instalments }: Pricing): Timing {
+export function timingOf({ dueDate, instalments }: Pricing): DueTiming {
   return instalments ?? { start: dueDate - 1, count: 0, every: 1, step: 'months' };
 }
 

@@ -3,7 +3,7 @@ import { EXACT_UNIT, type PrincipalHistory } from './accrual.ts';
 import { partsBetween } from './day-count.ts';
 import type { DepositRules, Tier } from './deposit-rules.ts';
 import { type DepositContract, termOn } from './deposit-term.ts';
-import { dueDay, indexOn, type Timing } from './periods.ts';
+import { type DueTiming, dueDay, indexOn } from './periods.ts';
 import { divide, type Terms, termsOn } from './terms.ts';
 
 /**
@@ -233,7 +233,7 @@ export function postingDayAfter(contract: DepositContract, { post }: DepositRule
   const end = term.maturity ?? Number.POSITIVE_INFINITY;
   if (post === 'maturity') return end;
   const start = term.maturity === null ? 0 : term.start;
-  const timing: Timing = { ...term, start, count: 0, every: MONTHS[post], step: 'months' };
+  const timing: DueTiming = { ...term, start, count: 0, every: MONTHS[post], step: 'months' };
   return Math.min(dueDay(timing, indexOn(timing, day) + 1), end);
 }
 

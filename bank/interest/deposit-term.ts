@@ -2,7 +2,7 @@
 // term, and its rate from the product's terms. So the daily interest accrual and all readers agree,
 // however late end-of-day processing runs.
 import { type Day, partsOf } from '../basics/dates.ts';
-import { dueDay, indexOn, type Timing } from './periods.ts';
+import { type DueTiming, dueDay, indexOn } from './periods.ts';
 
 /**
  * What a term deposit renews: principal and interest, or principal only. Accounts store the index,
@@ -64,11 +64,11 @@ export function termOn(contract: DepositContract, day: Day): DepositTerm {
  * Returns the series of maturity days of a renewing deposit, given its first term. A term of whole
  * months renews for as many months, and any other for as many days.
  */
-function renewalsOf(start: Day, maturity: Day): Timing {
+function renewalsOf(start: Day, maturity: Day): DueTiming {
   const [from, to] = [partsOf(start), partsOf(maturity)];
   const every = (to.year - from.year) * 12 + to.month - from.month;
   const dayOfMonth = Math.max(from.date, to.date);
-  const monthly: Timing = { start, count: 0, every, step: 'months', dayOfMonth };
+  const monthly: DueTiming = { start, count: 0, every, step: 'months', dayOfMonth };
   if (dueDay(monthly, 0) === start && dueDay(monthly, 1) === maturity) return monthly;
   return { start, count: 0, every: maturity - start, step: 'days' };
 }

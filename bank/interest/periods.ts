@@ -7,7 +7,7 @@ export const STEPS = ['months', 'days'] as const;
  * Defines the due days of a loan's `count` instalments. Periods continue at the same interval after
  * the last one.
  */
-export interface Timing {
+export interface DueTiming {
   readonly start: Day;
   readonly count: number;
   /** Interval between instalments, in the months or days of `step`. */
@@ -30,7 +30,10 @@ export interface Timing {
  * Returns due day `number`, where 1 is the first and 0 is one period before it. A month that is too
  * short uses its last day.
  */
-export function dueDay({ start, every, step, firstDue, dayOfMonth }: Timing, number: number): Day {
+export function dueDay(
+  { start, every, step, firstDue, dayOfMonth }: DueTiming,
+  number: number,
+): Day {
   const steps = (firstDue === undefined ? number : number - 1) * every;
   if (step === 'days') return (firstDue ?? start) + steps;
   const { year, month, date } = partsOf(firstDue ?? start);
@@ -40,7 +43,7 @@ export function dueDay({ start, every, step, firstDue, dayOfMonth }: Timing, num
 }
 
 /** Returns the interest period with this index. Period 0 ends on the first due day. */
-export function periodAt(timing: Timing, index: number): InterestPeriod {
+export function periodAt(timing: DueTiming, index: number): InterestPeriod {
   return {
     start: dueDay(timing, index),
     end: dueDay(timing, index + 1),
@@ -53,7 +56,7 @@ export function periodAt(timing: Timing, index: number): InterestPeriod {
  * Returns the index of the period that contains `day`, which is also the number of due days up to
  * and on it.
  */
-export function indexOn(timing: Timing, day: Day): number {
+export function indexOn(timing: DueTiming, day: Day): number {
   const [origin, before] = timing.firstDue === undefined ? [timing.start, 0] : [timing.firstDue, 1];
   if (timing.step === 'days') return before + Math.floor((day - origin) / timing.every);
   const [from, to] = [partsOf(origin), partsOf(day)];
@@ -62,7 +65,7 @@ export function indexOn(timing: Timing, day: Day): number {
   return dueDay(timing, index) > day ? index - 1 : index;
 }
 
-export function isDueOn(timing: Timing, day: Day): boolean {
+export function isDueOn(timing: DueTiming, day: Day): boolean {
   const index = indexOn(timing, day);
   return index > 0 && dueDay(timing, index) === day;
 }
@@ -70,7 +73,7 @@ export function isDueOn(timing: Timing, day: Day): boolean {
 /**
  * Returns a timing with the same due days, renumbered so that due day `number` becomes the first.
  */
-export function timingFrom(timing: Timing, number: number): Timing {
+export function timingFrom(timing: DueTiming, number: number): DueTiming {
   const dayOfMonth = timing.dayOfMonth ?? partsOf(timing.firstDue ?? timing.start).date;
   return { ...timing, firstDue: dueDay(timing, number), dayOfMonth };
 }

@@ -11,7 +11,7 @@ import { roundingOn, type Terms } from '../interest/terms.ts';
 import { type ChargeState, chargedSoFar, userDataOf } from './charged.ts';
 import { fundedRefund } from './funds.ts';
 import type { Loan, LoanBalances } from './loan.ts';
-import type { Uncharged } from './uncharged.ts';
+import type { ChargeBasis } from './uncharged.ts';
 
 /**
  * An interest charge on a credit line: `amount` minor units, which may be negative, for the days
@@ -29,7 +29,7 @@ export interface InterestCharge {
  * a day twice nor skip one.
  */
 export async function chargeThrough(
-  uncharged: Uncharged,
+  uncharged: ChargeBasis,
   last: Day,
   { terms }: BankState,
 ): Promise<number> {
@@ -47,7 +47,7 @@ export async function chargeThrough(
       // A repaid loan's accounts may be closed. That loses nothing if no interest is left to
       // charge.
       const later = chargeableOf(terms, contract, principal, next.through + 1, last);
-      if (isRefusal(error) && amount === 0n && later === 0n) return null;
+      if (isLoanRefusal(error) && amount === 0n && later === 0n) return null;
       throw error;
     });
     if (booked === null) break;
@@ -66,7 +66,7 @@ export async function chargeThrough(
  * Whether an error means that the ledger refuses bookings on this one loan, so that work on other
  * loans can go on.
  */
-export function isRefusal(error: unknown): error is BankError {
+export function isLoanRefusal(error: unknown): error is BankError {
   return error instanceof BankError && ['refused', 'account_blocked'].includes(error.code);
 }
 
@@ -88,7 +88,7 @@ export function transfersOfCharge(
 }
 
 async function bookCharge(
-  { loan, interestDue }: Uncharged,
+  { loan, interestDue }: ChargeBasis,
   due: InterestCharge,
 ): Promise<OnceResult> {
   const once = chargeKeyOf(loan, due.first);
@@ -109,7 +109,7 @@ function chargeKeyOf(loan: Loan, first: Day): OnceKey {
 
 /** Computes a credit line's outstanding interest charges up to day `last`, without booking them. */
 export function chargesDue(
-  uncharged: Uncharged,
+  uncharged: ChargeBasis,
   last: Day,
   terms: readonly Terms[],
 ): InterestCharge[] {
@@ -144,7 +144,7 @@ export function chargeAfter(
     loan: { contract },
     principal,
     charged,
-  }: Pick<Uncharged, 'principal' | 'charged'> & { readonly loan: { readonly contract: Pricing } },
+  }: Pick<ChargeBasis, 'principal' | 'charged'> & { readonly loan: { readonly contract: Pricing } },
   last: Day,
   terms: readonly Terms[],
 ): InterestCharge {

@@ -34,7 +34,7 @@ export interface LoanContract extends Pricing {
   readonly isImported?: boolean;
 }
 
-export type UserData = Pick<Account, 'userData32' | 'userData64' | 'userData128'>;
+export type ContractData = Pick<Account, 'userData32' | 'userData64' | 'userData128'>;
 
 /**
  * Bit layout in which a loan's contract is packed into `userData128` of its principal account, from
@@ -92,7 +92,10 @@ export function isContract(contract: LoanContract): boolean {
   return dueDate === 0 && number > 0 && instalments.every > 0 && instalments.dayCount !== undefined;
 }
 
-export function userDataOfContract(contract: LoanContract, isOnFormerFirstDay: boolean): UserData {
+export function userDataOfContract(
+  contract: LoanContract,
+  isOnFormerFirstDay: boolean,
+): ContractData {
   const { product, margin, firstDay, dueDate, instalments } = contract;
   const { number = 0, hasSpareCurrent = false, isImported = false } = contract;
   const isGuarded = needsGuard(contract);
@@ -113,18 +116,27 @@ export function userDataOfContract(contract: LoanContract, isOnFormerFirstDay: b
   };
 }
 
-export function contractIn({ userData32, userData64, userData128 }: UserData): {
+export function contractIn({ userData32, userData64, userData128 }: ContractData): {
   contract: LoanContract;
   isOnFormerFirstDay: boolean;
 } {
   const fields = unpack(CONTRACT_LAYOUT, userData128);
-  const { firstDay, dueDate, number, count, start, every, firstDue, lateDates } = fields;
+  const {
+    firstDay,
+    dueDate,
+    number,
+    count,
+    start,
+    every,
+    firstDue,
+    lateDates: dateShortfall,
+  } = fields;
   const hasSpareCurrent = fields.hasSpareCurrent !== 0;
   const instalments = count > 0 && {
     ...{ count, start, every, step: STEPS[fields.step]!, dayCount: DAY_COUNTS[fields.dayCount]! },
     isFixed: fields.isFixed !== 0,
     ...(firstDue > 0 && { firstDue }),
-    ...(lateDates > 0 && { dayOfMonth: partsOf(firstDue).date + lateDates }),
+    ...(dateShortfall > 0 && { dayOfMonth: partsOf(firstDue).date + dateShortfall }),
   };
   const contract = {
     product: userData32 === GUARD_PRODUCT ? Number(userData64 >> 32n) : userData32,

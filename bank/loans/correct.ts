@@ -4,7 +4,7 @@ import { BankError } from '../basics/error.ts';
 import { type LineReplay, replayLine } from '../interest/line-replay.ts';
 import { type CreditLineEvent, creditLineEventsOf } from './credit-line-events.ts';
 import { differenceOf } from './difference.ts';
-import { bookDraft, headOf, type LineState, type Repayment } from './draft.ts';
+import { bookDraft, type LineState, orderRecord, type Repayment } from './draft.ts';
 import { limitsOf } from './limit.ts';
 import type { Loan } from './loan.ts';
 import type { Receipt } from './order.ts';
@@ -36,7 +36,7 @@ export async function correctLine(loan: Loan, correction: Correction): Promise<R
     );
   }
   const code = kind === 'draw' ? TransferCode.backdatedDraw : TransferCode.backdatedRepayment;
-  const head = { ...headOf(loan, code, correction), userData32: day };
+  const head = { ...orderRecord(loan, code, correction), userData32: day };
   // Apply retroactive rates first. Applied afterwards, they would count this command a second time.
   await repriceLine(loan, await loan.institution.present());
   const sequel = async (basis: LineState) => {

@@ -108,7 +108,7 @@ const CHAINED_CHARGES_MAX = 12;
  * caller's id, for idempotency, and stores the amount in `userData128`. It moves that amount from
  * cash to the current account if `paysIn`, and otherwise 0.
  */
-export function headOf(loan: Loan, code: number, repayment: Repayment): NewTransfer {
+export function orderRecord(loan: Loan, code: number, repayment: Repayment): NewTransfer {
   assertOrder(repayment);
   const { id, amount, paysIn = false } = repayment;
   const cash = loan.institution.own('cash');

@@ -31,10 +31,10 @@ import type { Movement } from '../interest/accrual.ts';
 import type { Debt } from '../interest/terms.ts';
 import type { InterestBearer } from './charged.ts';
 import {
+  type ContractData,
   contractIn,
   isContract,
   type LoanContract,
-  type UserData,
   userDataOfContract,
 } from './contract.ts';
 
@@ -112,7 +112,7 @@ export class Loan {
     return loan?.contract.instalments === undefined ? null : loan;
   }
 
-  static userDataOf(contract: LoanContract, isOnFormerFirstDay = false): UserData {
+  static userDataOf(contract: LoanContract, isOnFormerFirstDay = false): ContractData {
     return userDataOfContract(contract, isOnFormerFirstDay);
   }
 
@@ -155,7 +155,7 @@ export class Loan {
     return this.#stored.number ?? 0;
   }
 
-  get userData(): UserData {
+  get userData(): ContractData {
     return userDataOfContract(this.#stored, this.#isOnFormerFirstDay);
   }
 

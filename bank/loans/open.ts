@@ -19,7 +19,7 @@ import type { BankState, Institution } from '../institution/institution.ts';
 import { allowNumberedLoans } from '../institution/version.ts';
 import { DUE_DATE_MAX, type Pricing } from '../interest/accrual.ts';
 import { RATE_MAX, type Terms, termsOn } from '../interest/terms.ts';
-import { type LoanContract, needsGuard, type UserData } from './contract.ts';
+import { type ContractData, type LoanContract, needsGuard } from './contract.ts';
 import { findGrant } from './limit.ts';
 import { assertAmount, assertNumber, Loan } from './loan.ts';
 
@@ -37,7 +37,7 @@ export interface NewLoan extends Omit<Pricing, 'instalments' | 'overrides'> {
  */
 export interface StoredAgreement {
   /** The packed agreement, stored as user data of the loan's account for undrawn credit. */
-  readonly userData: UserData;
+  readonly userData: ContractData;
   /** Throws `loan_differs` unless an existing loan has the same agreement. */
   readonly assertSame: (existing: Loan) => Promise<void>;
 }
@@ -124,7 +124,7 @@ export async function openContract(
  * Returns a new loan's accounts, including the borrower's current account, for creating them
  * atomically.
  */
-export function accountsOf(loan: Loan, agreed?: UserData): NewAccount[] {
+export function loanAccounts(loan: Loan, agreed?: ContractData): NewAccount[] {
   const { institution } = loan;
   const names = ['principal', 'current', 'interestDue', 'feesDue', 'undrawn'] as const;
   return names.map((name) => ({
@@ -176,7 +176,7 @@ async function createAccounts(
   for (const [i, principalId] of principalIdsOf(institution, party).entries()) {
     const loan = new Loan(institution, party, contract, principalId);
     const [what, isSpare] = ["the borrower's accounts", i > 0];
-    if (await createUnlessTaken(institution.client, what, accountsOf(loan), { isSpare }))
+    if (await createUnlessTaken(institution.client, what, loanAccounts(loan), { isSpare }))
       return loan;
     const existing = await findSame(institution, party, contract);
     if (existing !== null) return existing;
@@ -211,8 +211,8 @@ async function createNumbered(
   return (await findSame(institution, party, wanted, agreed)) ?? idsTaken(party);
 }
 
-export function ownAccountsOf(loan: Loan, agreed?: UserData): NewAccount[] {
-  return accountsOf(loan, agreed).filter(({ code }) => code !== BorrowerCode.current);
+export function ownAccountsOf(loan: Loan, agreed?: ContractData): NewAccount[] {
+  return loanAccounts(loan, agreed).filter(({ code }) => code !== BorrowerCode.current);
 }
 
 /**

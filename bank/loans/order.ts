@@ -84,7 +84,7 @@ const HEAD_FIELDS = [
  * Returns a transfer of 0 on the loan's account for undrawn credit that only stores data. Most
  * commands on a loan begin with one that has the caller's id, for idempotency.
  */
-export function recordOf(loan: Loan, code: number, id: bigint, userData128: bigint): NewTransfer {
+export function dataRecord(loan: Loan, code: number, id: bigint, userData128: bigint): NewTransfer {
   const granted = loan.institution.own('granted');
   return { ...loan.transfer(code, granted, loan.account('undrawn'), 0n), id, userData128 };
 }

@@ -6,11 +6,11 @@ import type { PrincipalHistory } from '../interest/accrual.ts';
 import { type ChargeState, chargedIn, chargedSoFar } from './charged.ts';
 import { creditOf, type LineCredit } from './credit.ts';
 import { type Loan, type LoanBalances, unreservedOf } from './loan.ts';
-import { principalOf, principalsSince, type Uncharged } from './uncharged.ts';
+import { type ChargeBasis, principalOf, principalsSince } from './uncharged.ts';
 import type { LoanVersion } from './version.ts';
 
 /** A loan's state as read from its balances and newest transfers. */
-export interface RecentState extends Uncharged {
+export interface RecentState extends ChargeBasis {
   readonly accounts: readonly Account[];
   /** The loan's balances, less what pending transfers have reserved. */
   readonly balances: LoanBalances;

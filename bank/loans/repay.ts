@@ -7,11 +7,11 @@ import { rounded } from '../interest/accrual.ts';
 import { allocate, DEBTS, type Debt, roundingOn, termsOn } from '../interest/terms.ts';
 import { transfersOfRecovery } from './claim.ts';
 import { creditTransfers } from './credit.ts';
-import { bookDraft, headOf, type LineState, type Repayment } from './draft.ts';
+import { bookDraft, type LineState, orderRecord, type Repayment } from './draft.ts';
 import { ACCOUNT_OF_DEBT, type Loan } from './loan.ts';
 import type { Receipt } from './order.ts';
 
-export interface Repaid {
+export interface RepayResult {
   readonly paid: Record<Debt, bigint>;
   /** Amount that went to the debt of a written-off loan, as a recovery. */
   readonly recovered: bigint;
@@ -21,10 +21,10 @@ export interface Repaid {
  * Books a repayment on a credit line. It charges the interest of all closed days, then pays the
  * debts in the order of the product's terms.
  */
-export async function repayLine(loan: Loan, repayment: Repayment): Promise<Receipt & Repaid> {
+export async function repayLine(loan: Loan, repayment: Repayment): Promise<Receipt & RepayResult> {
   const { isNew, timestamp, transfers, today } = await bookDraft(loan, {
     what: 'the repayment',
-    head: headOf(loan, TransferCode.repayment, repayment),
+    head: orderRecord(loan, TransferCode.repayment, repayment),
     note: repayment.note,
     mayFollowWriteOff: true,
     build: (state) =>
@@ -37,7 +37,7 @@ export async function repayLine(loan: Loan, repayment: Repayment): Promise<Recei
 }
 
 /** Returns a repayment's allocation to the debts, as its transfers show it. */
-export function repaidBy(loan: Loan, transfers: readonly NewTransfer[]): Repaid {
+export function repaidBy(loan: Loan, transfers: readonly NewTransfer[]): RepayResult {
   const amountOf = (code: number, account: bigint) =>
     transfers.find((one) => one.code === code && one.creditAccountId === account)?.amount ?? 0n;
   const paid = (debt: Debt) => amountOf(TransferCode.payment, loan.account(ACCOUNT_OF_DEBT[debt]));

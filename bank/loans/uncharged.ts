@@ -7,7 +7,7 @@ import { type ChargeState, chargedSoFar, type InterestBearer } from './charged.t
 import { type Loan, movementOf } from './loan.ts';
 
 /** The data from which a loan's next interest charges are computed. */
-export interface Uncharged {
+export interface ChargeBasis {
   readonly loan: Loan;
   readonly charged: ChargeState;
   /**
@@ -25,7 +25,7 @@ export interface Uncharged {
 export const BATCH_LOANS = 256;
 
 /** Returns the principal's balance after all of its movements. */
-export function balanceOf({ opening, movements }: PrincipalHistory): bigint {
+export function netPrincipal({ opening, movements }: PrincipalHistory): bigint {
   return movements.reduce((sum, { amount }) => sum + amount, opening);
 }
 
@@ -38,7 +38,7 @@ export function inBatches<Item extends InterestBearer>(loans: readonly Item[]): 
  * Reads up to which day each loan's interest is charged, and its principal's movements since then.
  * The loans must be in one unit.
  */
-export async function unchargedOf(loans: readonly Loan[], today: Day): Promise<Uncharged[]> {
+export async function unchargedOf(loans: readonly Loan[], today: Day): Promise<ChargeBasis[]> {
   const charges = await chargedSoFar(loans);
   // A day accrues interest on its closing principal, so only backdated bookings need the first
   // day's movements. An instalment loan's principal has none, so skip that day, and with it the

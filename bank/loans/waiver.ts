@@ -9,7 +9,7 @@ import { type BookingDraft, bookDraft, type LineState } from './draft.ts';
 import { receiptOf } from './draw.ts';
 import { ACCOUNT_OF_DEBT, type Loan } from './loan.ts';
 import type { AmountReceipt } from './order.ts';
-import { type OrderNote, recordOf } from './order.ts';
+import { dataRecord, type OrderNote } from './order.ts';
 
 export interface Waiver {
   readonly id: bigint;
@@ -43,7 +43,7 @@ export type FeeRefund = Omit<Waiver, 'debt'>;
 export const INCOME_OF_DEBT = { fees: 'feeIncome', interest: 'interestIncome' } as const;
 
 export function headOfWaiver(loan: Loan, { id, debt, amount = 0n, fee }: Waiver): NewTransfer {
-  const head = recordOf(loan, TransferCode.waiver, id, amount);
+  const head = dataRecord(loan, TransferCode.waiver, id, amount);
   return { ...head, userData32: DEBTS.indexOf(debt), userData64: BigInt(crc32(fee ?? '')) };
 }
 

@@ -17,12 +17,12 @@ import { chargeAtOnce, correctionOf } from './difference.ts';
 import { bookDraft, type LineState } from './draft.ts';
 import { limitsOf } from './limit.ts';
 import { ACCOUNT_OF_DEBT, type Loan } from './loan.ts';
-import { type Order, type Receipt, recordOf } from './order.ts';
+import { dataRecord, type Order, type Receipt } from './order.ts';
 
 export type WriteOff = Omit<Order, 'amount'>;
 
 export function headOfWriteOff(loan: Loan, id: bigint): NewTransfer {
-  return recordOf(loan, TransferCode.writeOff, id, 0n);
+  return dataRecord(loan, TransferCode.writeOff, id, 0n);
 }
 
 /**
@@ -92,7 +92,7 @@ export async function undoWriteOffOfLine(loan: Loan, { id, note }: WriteOff): Pr
       ...creditTransfers(loan, credit, limit - principal),
     ];
   };
-  const head = recordOf(loan, TransferCode.undo, id, 0n);
+  const head = dataRecord(loan, TransferCode.undo, id, 0n);
   const draft = { what: 'the undoing', head, note, mayFollowWriteOff: true, build: sequel };
   const { isNew, timestamp, today } = await bookDraft(loan, draft);
   return { isNew, day: await dayOfBooking(institution, loan.unit, timestamp, today) };

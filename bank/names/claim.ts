@@ -13,7 +13,7 @@ import {
 import { ClusterClock } from '../basics/clock.ts';
 import { createUnlessTaken } from '../basics/create-accounts.ts';
 import { BankError, refused } from '../basics/error.ts';
-import { claimId, claimsInForce, keyOf, type NamedAccount } from './claims.ts';
+import { claimId, claimsInForce, type NamedAccount, nameKey } from './claims.ts';
 import { assertNoMistypedIban } from './mistyped.ts';
 import { parseName } from './name.ts';
 
@@ -43,7 +43,7 @@ export async function claimName(
       `account: there is no account ${formatId(accountId)}${claim.ledger === undefined ? '' : ` in ledger ${claim.ledger}`}; check the id, or create the account first`,
     );
   const { ledger } = account;
-  const key = keyOf(name);
+  const key = nameKey(name);
   const holder = async () => (await claimsInForce(client, key, ledger))[0];
   let held = await holder();
   let isNew = false;
@@ -89,7 +89,7 @@ export async function assertClaimable(
   accountId: bigint,
 ): Promise<void> {
   const name = parseName('name', typed);
-  const [held] = await claimsInForce(client, keyOf(name), ledger);
+  const [held] = await claimsInForce(client, nameKey(name), ledger);
   if (held?.userData128 === accountId) return;
   if (held !== undefined) throw taken(held.userData128, ledger);
   assertNoMistypedIban('name', typed, name);

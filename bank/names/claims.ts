@@ -56,7 +56,7 @@ const CLAIMS_AT_ONCE = 2_000;
  * Returns the transfer user data under which an IBAN or account number is registered and looked up:
  * 96 bits of its hash. Stored data depends on this format, so it must never change.
  */
-export function keyOf(name: string): NameKey {
+export function nameKey(name: string): NameKey {
   const hashed = hash('sha256', `name/${name}`, 'buffer');
   return { userData64: hashed.readBigUInt64BE(0), userData32: hashed.readUInt32BE(8) };
 }
@@ -81,7 +81,7 @@ export async function resolveNames(
   const names = texts.map((text, i) => parseName(`names[${i}]`, text));
   const found: NamedAccount[][] = [];
   await inParallel([...names.entries()], NAMES_AT_ONCE, async ([i, name]) => {
-    const claims = await claimsInForce(client, keyOf(name), ledger, options);
+    const claims = await claimsInForce(client, nameKey(name), ledger, options);
     found[i] = claims.map((claim) => ({
       name,
       ledger: claim.ledger,
@@ -145,7 +145,7 @@ export function isClaim(
  */
 export function nameIn({ note, userData64 }: Pick<Transfer, 'note' | 'userData64'>): string | null {
   const text = note?.text ?? '';
-  return /^[A-Z\d]+$/.test(text) && keyOf(text).userData64 === userData64 ? text : null;
+  return /^[A-Z\d]+$/.test(text) && nameKey(text).userData64 === userData64 ? text : null;
 }
 
 async function* listed(

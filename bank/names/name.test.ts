@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { keyOf } from './claims.ts';
+import { nameKey } from './claims.ts';
 import { parseName } from './name.ts';
 
 it.each([
@@ -35,7 +35,7 @@ it.each([
 });
 
 it('never changes the hash under which a name is stored', () => {
-  expect(keyOf('DE89370400440532013000')).toEqual({
+  expect(nameKey('DE89370400440532013000')).toEqual({
     userData64: 0x5f23d9fdb716860bn,
     userData32: 0x45381f22,
   });

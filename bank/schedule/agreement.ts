@@ -1,6 +1,6 @@
 import { type Day, formatDay } from '../basics/dates.ts';
 import { refuse } from '../basics/error.ts';
-import { dueDay, STEPS, type Timing } from '../interest/periods.ts';
+import { type DueTiming, dueDay, STEPS } from '../interest/periods.ts';
 import type { LateRules, Terms } from '../interest/terms.ts';
 
 /**
@@ -22,7 +22,7 @@ export const LAST_DAY: Day = 2_932_896;
 export const WAIT_DAYS_MAX = 18_300;
 
 /** The repayment plan of an instalment loan: its due days, method and balloon. */
-export interface Schedule extends Timing {
+export interface Schedule extends DueTiming {
   readonly method: (typeof METHODS)[number];
   /** Number of instalments at the start that pay interest only. */
   readonly interestOnly: number;
@@ -85,7 +85,7 @@ export function assertAgreement(agreement: Agreement, principal: bigint): void {
     refuse('every', 'the day count MONTH/12 needs months; take those, or another day count');
 }
 
-function hasDayOfMonth(timing: Timing): boolean {
+function hasDayOfMonth(timing: DueTiming): boolean {
   const isValid = timing.step === 'months' && isWithin(timing.dayOfMonth!, 1, 31);
   return isValid && dueDay(timing, 1) === timing.firstDue;
 }

@@ -42,7 +42,7 @@ export function reclaimLateCharges(loan: AmortizationState): void {
   loan.paid.fees -= amount;
   payDue(loan, amount);
   capSuspended(loan);
-  for (const debt of DEBTS) loan.shifted[debt] += loan.paid[debt] - before[debt];
+  for (const debt of DEBTS) loan.reallocated[debt] += loan.paid[debt] - before[debt];
 }
 
 /**
@@ -86,7 +86,7 @@ function prepay(loan: AmortizationState, amount: bigint): bigint {
   while (first < lastOpen && schedule.sizeOf(first) > 0n && isFull(first)) first += 1;
   for (let i = 0; i <= lastOpen - first && left > 0n; i += 1) {
     const index = fromEnd ? lastOpen - i : first + i;
-    const interest = index === first && !wouldDeferInterest(loan, amount) ? loan.running : 0n;
+    const interest = index === first && !wouldDeferInterest(loan, amount) ? loan.accruedNotDue : 0n;
     const headroom = i === lastOpen - first ? owed.principal : schedule.headroomOf(index, interest);
     const principal = min(owed.principal, headroom);
     if (interest + principal === 0n) continue;
@@ -109,7 +109,7 @@ function wouldDeferInterest(loan: AmortizationState, amount: bigint): boolean {
   const { schedule, owed } = loan;
   if (schedule.agreement.early !== 'next' || !loan.rules.prepaymentsMove) return false;
   const { exact, timetable, rate } = loan.interest;
-  let { exactAccrued, deferred, moved } = loan.interest;
+  let { exactAccrued, deferred, adjustment } = loan.interest;
   let [from, unpaid] = [loan.day, -totalOf(schedule.prepaid)];
   deferred -= schedule.prepaid.interest;
   // Skip the instalments that earlier prepayments cover. Their interest moves to later instalments.
@@ -118,10 +118,10 @@ function wouldDeferInterest(loan: AmortizationState, amount: bigint): boolean {
     exactAccrued += timetable.costOf(rate, from, due) * owed.principal;
     const interest = exact.round(exactAccrued);
     deferred += interest;
-    unpaid += schedule.sizeOf(i) + (schedule.isLevel(i) ? 0n : interest + moved);
+    unpaid += schedule.sizeOf(i) + (schedule.isLevel(i) ? 0n : interest + adjustment);
     const hasPrincipal = schedule.isLevel(i) && schedule.rows.paidOn(i).principal !== 0n;
     if (hasPrincipal && amount <= unpaid) return deferred > unpaid && amount <= owed.principal;
-    [from, exactAccrued, moved] = [due, exact.carried(exactAccrued), 0n];
+    [from, exactAccrued, adjustment] = [due, exact.carried(exactAccrued), 0n];
   }
   return false;
 }

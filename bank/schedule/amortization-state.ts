@@ -22,16 +22,16 @@ export abstract class AmortizationState {
   /** Total waived of each debt. */
   readonly waived = noDebts();
   /** Total written off of each debt. */
-  readonly lost = noDebts();
+  readonly writtenOff = noDebts();
   /**
    * The part of the written-off debts that was in suspense (non-accrual), and so never was income.
    */
-  readonly lostSuspended: Earnings = { fees: 0n, interest: 0n };
+  readonly writtenOffSuspense: Earnings = { fees: 0n, interest: 0n };
   /**
    * Net change of each debt's repaid total (`paid`) from moving money that had paid late charges to
    * overdue instalments.
    */
-  readonly shifted = noDebts();
+  readonly reallocated = noDebts();
   /** Total of overdue interest that reschedulings have added to the principal. */
   capitalised = 0n;
   /** Total of paid fees that were refunded. */
@@ -60,13 +60,13 @@ export abstract class AmortizationState {
   }
 
   /** Interest accrued up to today that has neither fallen due nor been paid. */
-  get running(): bigint {
+  get accruedNotDue(): bigint {
     return this.interest.accrued + this.interest.deferred - this.schedule.prepaid.interest;
   }
 
   /** The amount that repays the loan in full today. */
   get payOff(): bigint {
-    return this.owed.fees + this.owed.interest + this.owed.principal + this.running;
+    return this.owed.fees + this.owed.interest + this.owed.principal + this.accruedNotDue;
   }
 
   /** Unpaid interest and principal of the instalments that have fallen due, including today's. */
@@ -98,7 +98,7 @@ export abstract class AmortizationState {
   get suspended(): Earnings {
     const { fees, interest } = this.lateness.suspended;
     // Cap it, because rounding could make the suspended interest exceed the interest that is owed.
-    return { fees, interest: min(interest, this.owed.interest + this.running) };
+    return { fees, interest: min(interest, this.owed.interest + this.accruedNotDue) };
   }
 
   /** Adds a fee to the debts today. `due` is the due day that a late fee or penalty belongs to. */

@@ -136,9 +136,11 @@ it('allocates the whole principal, and ends with the pay-off, whatever is paid w
             amount < payOff ? [amount, payOff - amount] : [payOff, 0n],
           );
           expect(
-            [...Object.values(amortization.owed), amortization.running, amortization.due].every(
-              (one) => one >= 0n,
-            ),
+            [
+              ...Object.values(amortization.owed),
+              amortization.accruedNotDue,
+              amortization.due,
+            ].every((one) => one >= 0n),
           ).toBe(true);
           expect(amortization.unpaidSince === null).toBe(amortization.due === 0n);
         }
@@ -325,7 +327,7 @@ it('is unchanged on the day of the switch to rules version 2, whatever was paid'
           amortization.advanceTo(today);
           amortization.pay(amount);
         }
-        return [amortization.owed, amortization.paid, amortization.due, amortization.running];
+        return [amortization.owed, amortization.paid, amortization.due, amortization.accruedNotDue];
       });
       expect(switched).toEqual(unswitched);
     },
@@ -417,7 +419,7 @@ it('follows rules version 2 from the start if it is imported on the day of the s
     10_000_00n,
     {
       rulesV2From: today,
-      takenOver: { day: today, arrears: [], fees: 0n, size: 0n },
+      imported: { day: today, arrears: [], fees: 0n, size: 0n },
     },
   );
   amortization.advanceTo(today);

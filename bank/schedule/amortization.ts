@@ -43,18 +43,12 @@ export class Amortization extends AmortizationState {
     rates: readonly DatedRate[],
     day: Day,
     principal: bigint,
-    {
-      checkpoint,
-      rulesV2From = 0,
-      rulesV3From = 0,
-      futureTerms = [],
-      takenOver,
-    }: StartOptions = {},
+    { checkpoint, rulesV2From = 0, rulesV3From = 0, futureTerms = [], imported }: StartOptions = {},
   ) {
     super(agreement, day, principal, checkpoint?.carried ?? 0n);
     // Imports came with version 2 of the loan rules, so version 1 never applies to an imported
     // loan.
-    this.#ruleDates = { rulesV2From: takenOver ? 0 : rulesV2From, rulesV3From };
+    this.#ruleDates = { rulesV2From: imported ? 0 : rulesV2From, rulesV3From };
     // When resuming from a saved state, treat a rate that begins on that day as a future one,
     // because the saved instalment size does not reflect it yet.
     const last = checkpoint === undefined ? day : day - 1;
@@ -63,7 +57,7 @@ export class Amortization extends AmortizationState {
     this.lateness.terms = first.late;
     this.#futureRates = rates.filter(({ from }) => from > last);
     this.#futureTerms = [...futureTerms];
-    if (takenOver !== undefined) this.#takeOver(takenOver);
+    if (imported !== undefined) this.#takeOver(imported);
     else if (checkpoint === undefined) resize(this);
     else this.schedule.sizes = Array<bigint>(agreement.count).fill(checkpoint.size);
   }
@@ -196,10 +190,10 @@ export class Amortization extends AmortizationState {
    * Waives or refunds an amount (share) of each of the given fees. Skips a fee that no longer
    * exists, such as a late fee that a backdated payment has removed.
    */
-  relieve(relief: FeeRelief, shares: readonly FeeShare[]): void {
+  waiveOrRefund(relief: FeeRelief, shares: readonly FeeShare[]): void {
     let money = 0n;
     for (const share of shares) {
-      const { given, freed } = this.fees.relieve(relief, share);
+      const { given, freed } = this.fees.waiveOrRefund(relief, share);
       if (relief === 'refunded') this.refunded += given;
       else {
         this.waived.fees += given;
@@ -217,7 +211,7 @@ export class Amortization extends AmortizationState {
    * to today.
    */
   waiveInterest(amount: bigint): void {
-    const waived = min(amount, this.owed.interest + this.running);
+    const waived = min(amount, this.owed.interest + this.accruedNotDue);
     const due = min(waived, this.owed.interest);
     this.waived.interest += waived;
     this.owed.interest -= due;
@@ -232,11 +226,11 @@ export class Amortization extends AmortizationState {
     capSuspended(this);
   }
 
-  /** Clears all debts as a pay-off would, but counts them as `lost` instead of `paid`. */
+  /** Clears all debts as a pay-off would, but counts them as `writtenOff` instead of `paid`. */
   writeOff(): void {
-    Object.assign(this.lostSuspended, this.suspended);
-    Object.assign(this.lost, this.pay(this.payOff));
-    for (const debt of DEBTS) this.paid[debt] -= this.lost[debt];
+    Object.assign(this.writtenOffSuspense, this.suspended);
+    Object.assign(this.writtenOff, this.pay(this.payOff));
+    for (const debt of DEBTS) this.paid[debt] -= this.writtenOff[debt];
   }
 
   /**
@@ -276,7 +270,7 @@ export class Amortization extends AmortizationState {
       this.#futureRates[0]?.from ?? 0,
       this.#futureTerms[0]?.day ?? 0,
       this.lateness.firstDay,
-      this.rules.rereadOn,
+      this.rules.expiresOn,
       nonAccrualFrom(this, this.lateness.terms),
     ];
     return Math.min(...days.filter((day) => day > this.day));

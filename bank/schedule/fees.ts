@@ -147,7 +147,7 @@ export class Fees {
    * as `given`. If a backdated repayment has meanwhile paid what is waived, the overpayment is
    * returned as `freed`.
    */
-  relieve(relief: FeeRelief, { key, amount }: FeeShare): { given: bigint; freed: bigint } {
+  waiveOrRefund(relief: FeeRelief, { key, amount }: FeeShare): { given: bigint; freed: bigint } {
     const item = this.#items.get(key);
     if (item === undefined) return { given: 0n, freed: 0n };
     const given = min(amount, item.amount - item.waived - item.refunded);

@@ -1,6 +1,6 @@
 import { max } from '../basics/bigint.ts';
 import type { Day } from '../basics/dates.ts';
-import { dueDay, indexOn, periodAt, type Timing } from '../interest/periods.ts';
+import { type DueTiming, dueDay, indexOn, periodAt } from '../interest/periods.ts';
 import type { Agreement } from './agreement.ts';
 import { ExactInterest } from './exact.ts';
 
@@ -21,7 +21,7 @@ export class InterestAccrual {
    * Interest accrued so far in the current period on 1 minor unit of principal, in fixed-point
    * fractions of a minor unit. Used to resize instalments in mid-period.
    */
-  unitCost = 0n;
+  periodRate = 0n;
   /**
    * Interest of ended periods that is left to a later instalment, in minor units. Negative if
    * interest of the current period was waived, or prepaid before a rescheduling.
@@ -32,7 +32,7 @@ export class InterestAccrual {
    * taken off it, in minor units. It is part of `deferred`. It changes the instalment's total only
    * where interest is paid on top of a fixed principal, not in an annuity.
    */
-  moved = 0n;
+  adjustment = 0n;
 
   constructor(agreement: Agreement, exactCarried: bigint) {
     this.exact = new ExactInterest(agreement);
@@ -52,7 +52,7 @@ export class InterestAccrual {
    */
   accrue(principal: bigint, from: Day, to: Day): bigint {
     const cost = this.timetable.costOf(this.rate, from, to);
-    this.unitCost += cost;
+    this.periodRate += cost;
     this.exactAccrued += cost * principal;
     return cost * principal;
   }
@@ -63,21 +63,21 @@ export class InterestAccrual {
    * and waivers.
    */
   endPeriod(): bigint {
-    const { accrued, moved } = this;
+    const { accrued, adjustment } = this;
     this.deferred += accrued;
     this.exactAccrued = this.exact.carried(this.exactAccrued);
     this.restartPeriod(0n);
-    return accrued + moved;
+    return accrued + adjustment;
   }
 
   /**
-   * Begins an interest period today, carrying over the unrounded interest accrued so far. `moved`
+   * Begins an interest period today, carrying over the unrounded interest accrued so far. `adjustment`
    * is the earlier interest, in minor units, that its instalment must pay too.
    */
-  restartPeriod(moved: bigint): void {
+  restartPeriod(adjustment: bigint): void {
     this.exactCarried = this.exactAccrued;
-    this.unitCost = 0n;
-    this.moved = moved;
+    this.periodRate = 0n;
+    this.adjustment = adjustment;
   }
 
   /** Waives `amount` minor units of the interest that is not yet due. */
@@ -85,7 +85,7 @@ export class InterestAccrual {
     this.deferred -= amount;
     // The next instalment's interest can't go below 0. The rest of the waiver reduces later
     // instalments.
-    this.moved = max(this.moved - amount, -this.accrued);
+    this.adjustment = max(this.adjustment - amount, -this.accrued);
   }
 }
 
@@ -95,13 +95,13 @@ class Timetable {
    * Defines the due days of the instalments since the last rescheduling. `base` is the index of the
    * first of them.
    */
-  timing: Timing;
+  timing: DueTiming;
   base = 0;
   readonly #exact: ExactInterest;
   /** Ranges of days [from, end) on which no interest accrues. */
   readonly #pauses: [Day, Day][] = [];
 
-  constructor(timing: Timing, exact: ExactInterest) {
+  constructor(timing: DueTiming, exact: ExactInterest) {
     this.timing = timing;
     this.#exact = exact;
   }

@@ -62,6 +62,6 @@ export function chargeLateFees(loan: AmortizationState): void {
  * Caps the amounts in suspense (non-accrual) at what is still owed. Call it whenever a debt has
  * shrunk.
  */
-export function capSuspended({ lateness, owed, running }: AmortizationState): void {
-  lateness.limitTo({ fees: owed.fees, interest: owed.interest + running });
+export function capSuspended({ lateness, owed, accruedNotDue }: AmortizationState): void {
+  lateness.limitTo({ fees: owed.fees, interest: owed.interest + accruedNotDue });
 }

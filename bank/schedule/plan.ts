@@ -1,7 +1,7 @@
 import type { Day } from '../basics/dates.ts';
 import { BankError, refuse } from '../basics/error.ts';
 import { partsBetween, YEAR_PARTS } from '../interest/day-count.ts';
-import { dueDay, indexOn, type Timing } from '../interest/periods.ts';
+import { type DueTiming, dueDay, indexOn } from '../interest/periods.ts';
 import { DEBTS, RATE_MAX } from '../interest/terms.ts';
 import { type Agreement, assertAgreement, type Schedule } from './agreement.ts';
 import { Amortization } from './amortization.ts';
@@ -104,7 +104,7 @@ const GROWTH_MAX = 20;
  * day.
  */
 export function effectiveRateOf(
-  timing: Timing,
+  timing: DueTiming,
   received: bigint,
   payments: readonly { readonly due: Day; readonly amount: bigint }[],
 ): number {
@@ -131,7 +131,7 @@ export function effectiveRateOf(
  * Whole years, months or weeks are counted back from the due day, and the remaining days are a
  * fraction of the year that ends with them.
  */
-function yearsUntil(timing: Timing, periods: number, due: Day): number {
+function yearsUntil(timing: DueTiming, periods: number, due: Day): number {
   const { start, every, step, firstDue } = timing;
   if (step === 'days' && every % 7 !== 0) {
     const term = { start, end: due, months: 0, isLast: false };

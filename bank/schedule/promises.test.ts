@@ -337,7 +337,7 @@ it('keeps a waiver with its fee, whatever turns out to have been paid before', (
     const meant = fees.all[which % fees.all.length]!;
     const life = lifeOf(sentBy(loan, habit));
     const [before, { cost }] = [life.amortization.fees.all, life];
-    life.amortization.relieve('waived', fees.sharesOf('waived', undefined, meant.name));
+    life.amortization.waiveOrRefund('waived', fees.sharesOf('waived', undefined, meant.name));
     const left = before.find(({ name }) => name === meant.name)?.amount ?? 0n;
     const waived = life.amortization.fees.all.filter((one) => one.waived > 0n);
     expect(waived.map(({ name }) => name)).toEqual(left > 0n ? [meant.name] : []);

@@ -25,7 +25,7 @@ export function resize(loan: AmortizationState, wanted = 0n, kept: readonly bigi
     carried: interest.exactCarried,
     isSpread,
   };
-  let [from, soFar] = [loan.day, interest.unitCost];
+  let [from, soFar] = [loan.day, interest.periodRate];
   for (let i = next; i < agreement.count; i += 1) {
     const due = timetable.dueOf(i);
     const period = i === next ? undefined : i - timetable.base;

@@ -35,5 +35,5 @@ it('keeps version 1 for an institution that has not switched', () => {
 });
 
 it('stops interest accrual at the switch to version 3', () => {
-  expect([99, 199, 200].map((day) => rulesOn(DATES, day).rereadOn)).toEqual([200, 200, NEVER]);
+  expect([99, 199, 200].map((day) => rulesOn(DATES, day).expiresOn)).toEqual([200, 200, NEVER]);
 });

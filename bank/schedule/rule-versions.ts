@@ -54,7 +54,7 @@ export interface DayRules {
    * The next day on which the rules for accrual change. A computation that advances over many days
    * must stop there and get new rules. Infinity if none.
    */
-  readonly rereadOn: Day;
+  readonly expiresOn: Day;
 }
 
 /**
@@ -94,7 +94,7 @@ export function rulesOn(
     lateChargesReclaimed: day >= rulesV3From,
     newTermsKeepPrepayments: isAfterV3Switch,
     rateCutNeverRaises: day >= rulesV3From || hasTerms,
-    rereadOn: day < rulesV3From ? rulesV3From : Number.POSITIVE_INFINITY,
+    expiresOn: day < rulesV3From ? rulesV3From : Number.POSITIVE_INFINITY,
   };
 }
 

@@ -49,5 +49,5 @@ export interface StartOptions extends Partial<RuleDates> {
    * the start of its day.
    */
   readonly futureTerms?: readonly Change[];
-  readonly takenOver?: ImportedState | undefined;
+  readonly imported?: ImportedState | undefined;
 }

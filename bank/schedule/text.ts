@@ -3,10 +3,10 @@
 
 import { BankError } from '../basics/error.ts';
 import { DAY_COUNTS, type DayCount, dayCountName } from '../interest/day-count.ts';
-import type { Timing } from '../interest/periods.ts';
+import type { DueTiming } from '../interest/periods.ts';
 import { ROUNDINGS, type Rounding } from '../interest/terms.ts';
 
-type Every = Pick<Timing, 'every' | 'step'>;
+type Every = Pick<DueTiming, 'every' | 'step'>;
 
 /**
  * Words for payment frequencies, each with its short form. "Bimonthly" is left out because it is

@@ -8,11 +8,11 @@ import {
   ownAccountId,
   TransferCode,
 } from '../basics/chart.ts';
-import { type Booking, labelOf, valueDayOf } from './line.ts';
+import { type LineTransfer, labelOf, valueDayOf } from './line.ts';
 
 const account = (name: keyof typeof BorrowerCode, party = 7n) =>
   borrowerAccountId(1, party, BorrowerCode[name]);
-const PAYMENT: Booking = {
+const PAYMENT: LineTransfer = {
   id: 9n,
   debitAccountId: account('current'),
   creditAccountId: account('interestDue'),

@@ -1,11 +1,11 @@
 import { limitAccountId, type Transfer } from '../../client/index.ts';
 import {
   BorrowerCode,
-  endOf,
   hasBankId,
   hasIdEnd,
   hasOwnId,
   IdEnd,
+  idSuffix,
   isBanksTransfer,
   LaterBorrowerCode,
   LaterOwnCode,
@@ -20,7 +20,7 @@ import { MS_NS } from '../institution/calendar.ts';
 
 // The descriptions and dates of statement lines, shared by customer statements and camt.053.
 
-export type Booking = Pick<
+export type LineTransfer = Pick<
   Transfer,
   | 'id'
   | 'debitAccountId'
@@ -142,7 +142,7 @@ const DAY_MAX = 2_932_896;
  * Returns the statement description of a transfer that the bank booked, such as "Interest, loan 2",
  * or null for any other transfer.
  */
-export function labelOf(booking: Booking): string | null {
+export function labelOf(booking: LineTransfer): string | null {
   const { debitAccountId: debit, creditAccountId: credit } = booking;
   if (debit === limitAccountId(credit) || credit === limitAccountId(debit))
     return 'Overdraft limit';
@@ -150,7 +150,7 @@ export function labelOf(booking: Booking): string | null {
     return 'Balance of a closed account';
   const ofDeposit = depositLabelOf(booking);
   if (ofDeposit !== null) return `${ofDeposit}, deposit ${booking.userData64}`;
-  const [label, loan] = [baseLabelOf(booking), loanNumberOf(booking)];
+  const [label, loan] = [baseLabelOf(booking), bookedLoanOf(booking)];
   return loan ? `${label}, loan ${loan}` : label;
 }
 
@@ -158,7 +158,7 @@ export function labelOf(booking: Booking): string | null {
  * Returns the statement description of a transfer that the bank booked for a deposit, or null for
  * any other transfer.
  */
-export function depositLabelOf(booking: Booking): string | null {
+export function depositLabelOf(booking: LineTransfer): string | null {
   const { code, debitAccountId, creditAccountId } = booking;
   const [label, end, isDebit] = DEPOSIT_LABELS[code] ?? [];
   const isOwn = label !== undefined && isBanksTransfer(booking);
@@ -169,7 +169,7 @@ export function depositLabelOf(booking: Booking): string | null {
  * Returns the number of the loan for which the bank booked this transfer on a current account, or
  * null for any other transfer.
  */
-export function loanNumberOf(booking: Booking): number | null {
+export function bookedLoanOf(booking: LineTransfer): number | null {
   const { ledger, debitAccountId, creditAccountId, userData64 } = booking;
   const isSeen = [debitAccountId, creditAccountId].some((id) => hasBankId(id, ledger, current));
   const isOfLoan = isSeen && userData64 <= LOAN_NUMBER_MAX && baseLabelOf(booking) !== null;
@@ -181,14 +181,14 @@ export function loanNumberOf(booking: Booking): number | null {
  * borrower's additional credit lines (loan number above 0) have a code that is offset by
  * `NUMBERED_CODES`, which this removes.
  */
-function baseCodeOf({ code, userData64 }: Booking): number {
+function baseCodeOf({ code, userData64 }: LineTransfer): number {
   return code > NUMBERED_CODES && userData64 > 0n ? code - NUMBERED_CODES : code;
 }
 
-function baseLabelOf(booking: Booking): string | null {
+function baseLabelOf(booking: LineTransfer): string | null {
   const account = bankAccountOf(booking);
   const isTakenBack =
-    booking.code === TransferCode.feeRefunded && endOf(booking.creditAccountId) === account;
+    booking.code === TransferCode.feeRefunded && idSuffix(booking.creditAccountId) === account;
   if (isTakenBack) return 'Refund of a fee taken back';
   return account === null ? null : LABELS[baseCodeOf(booking)]![account]!;
 }
@@ -197,11 +197,11 @@ function baseLabelOf(booking: Booking): string | null {
  * Returns the code of the transfer's account that shows what the booking is for, such as principal,
  * interest or fees. Null if the bank did not book it for a loan or overdraft.
  */
-export function bankAccountOf(booking: Booking): number | null {
+export function bankAccountOf(booking: LineTransfer): number | null {
   const { ledger, debitAccountId, creditAccountId } = booking;
   if (!isBanksTransfer(booking)) return null;
   for (const id of [debitAccountId, creditAccountId]) {
-    const account = endOf(id);
+    const account = idSuffix(id);
     const label = LABELS[baseCodeOf(booking)]?.[account];
     if (label !== undefined && hasBankId(id, ledger, account)) return account;
   }
@@ -214,14 +214,18 @@ export function bankAccountOf(booking: Booking): number | null {
  * its business day `booked`. If the business day is unknown, pass null, and 0 for the bank's
  * `firstDay`.
  */
-export function valueDayOf(booking: Booking, booked: Day | null, firstDay: Day): string | null {
+export function valueDayOf(
+  booking: LineTransfer,
+  booked: Day | null,
+  firstDay: Day,
+): string | null {
   const { code, ledger, debitAccountId, creditAccountId, userData32, note } = booking;
   if (note?.valueDay) return note.valueDay;
   const account = isBanksTransfer(booking) ? BACKDATED[baseCodeOf(booking)] : undefined;
   const passes = (id: bigint) => account !== undefined && hasOwnId(id, ledger, account);
   const isOfStep =
     userData32 > 0 &&
-    (OF_STEPS.includes(code) ? Boolean(loanNumberOf(booking)) : depositLabelOf(booking) !== null);
+    (OF_STEPS.includes(code) ? Boolean(bookedLoanOf(booking)) : depositLabelOf(booking) !== null);
   if (!isOfStep && !passes(debitAccountId) && !passes(creditAccountId))
     return booked === null ? null : formatDay(booked);
   // A backdated booking may name the bank's first day, which may have been moved since.
@@ -238,7 +242,7 @@ export interface LineDates {
  * account's unit booked the transfer. Without a `businessDay`, dates are in UTC.
  */
 export function datesOfLine(
-  booking: Booking,
+  booking: LineTransfer,
   booked: bigint,
   businessDay: Day | null,
   firstDay: Day,

@@ -11,7 +11,7 @@ import {
   spareAccountId,
   TransferCode,
 } from '../basics/chart.ts';
-import type { Booking } from './line.ts';
+import type { LineTransfer } from './line.ts';
 import { partiesOf } from './parties.ts';
 import { isReversal, transactionCodeOf } from './transaction-code.ts';
 
@@ -30,7 +30,7 @@ function booking(
   creditAccountId: bigint,
   code = 7,
   note: Note = {},
-): Booking {
+): LineTransfer {
   const userData = { userData32: 0, userData64: 0n, userData128: 0n };
   return {
     id: 9n,

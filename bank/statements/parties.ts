@@ -1,6 +1,6 @@
 import { isBankOwned, isCustomers, roleOfParty } from '../../client/statement.ts';
 import { isIban, normalName } from '../names/name.ts';
-import type { Booking } from './line.ts';
+import type { LineTransfer } from './line.ts';
 
 export interface StatementParty {
   /**
@@ -35,7 +35,7 @@ export function shownName(names: readonly string[]): string | null {
  * them. `isInternal` is true if both are customers.
  */
 export function partiesOf(
-  { debitAccountId, creditAccountId, ledger, note }: Booking,
+  { debitAccountId, creditAccountId, ledger, note }: LineTransfer,
   isCredit: boolean,
   { namesOf, isInstitution }: NameDirectory,
 ): {

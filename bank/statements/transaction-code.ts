@@ -5,7 +5,7 @@ import {
   OwnCode,
   TransferCode,
 } from '../basics/chart.ts';
-import { type Booking, bankAccountOf, depositLabelOf } from './line.ts';
+import { bankAccountOf, depositLabelOf, type LineTransfer } from './line.ts';
 
 /**
  * ISO 20022 bank transaction subfamily codes of loan bookings, by the code of the account that the
@@ -51,7 +51,7 @@ export const REVERSAL_CODES: readonly number[] = [
  * ids of known reversals of credit-line repayments: a correction with one of them in `userData128`
  * is part of that reversal.
  */
-export function isReversal(booking: Booking, orders?: ReadonlySet<bigint>): boolean {
+export function isReversal(booking: LineTransfer, orders?: ReadonlySet<bigint>): boolean {
   const { id, code, userData128 } = booking;
   const isOfOrder = code === TransferCode.correction && orders?.has(userData128);
   if ((code === TransferCode.returned || isOfOrder) && bankAccountOf(booking) !== null) return true;
@@ -63,7 +63,7 @@ export function isReversal(booking: Booking, orders?: ReadonlySet<bigint>): bool
  * customers.
  */
 export function transactionCodeOf(
-  booking: Booking,
+  booking: LineTransfer,
   isCredit: boolean,
   isInternal: boolean,
 ): [domain: string, family: string, subfamily: string] {

@@ -11,7 +11,7 @@ import { Machine } from '../../ledger/machine/machine.ts';
 import { slotOf } from '../../ledger/slot.ts';
 import { emptyImage } from '../../ledger/write-batch.ts';
 import { AuditStore, StoreVersion } from '../../server/audit/log/store.ts';
-import { UnitLog } from '../../server/audit/log/unit-log.ts';
+import { UnitAuditLog } from '../../server/audit/log/unit-log.ts';
 import { prepareFile } from '../../server/books/file/connection.ts';
 import { AuditReader } from '../../server/books/read/audit-reader.ts';
 import { BooksWriter } from '../../server/books/write/writer.ts';
@@ -53,7 +53,7 @@ const units = Array.from({ length: UNITS }, (_, i) => {
   const options = { unit, residentTransfersMax: 131_072, hashSeed: 7, idFilter: ID_FILTER };
   const machine = Machine.load(options, emptyImage(unit));
   apply(machine, entries.unitInitSubBatch(unit, SLOTS));
-  const log = new UnitLog(new Uint8Array(32), hasher, store);
+  const log = new UnitAuditLog(new Uint8Array(32), hasher, store);
   return { machine, store, log, writer: new BooksWriter(file, unit), books: new AuditReader(file) };
 });
 

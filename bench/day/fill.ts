@@ -3,7 +3,7 @@ import { refused } from '../../bank/basics/error.ts';
 import { inParallel } from '../../bank/basics/in-parallel.ts';
 import type { Institution, Loan } from '../../bank/index.ts';
 import { transfersOfDraw } from '../../bank/loans/draw.ts';
-import { accountsOf, grantOf } from '../../bank/loans/open.ts';
+import { grantOf, loanAccounts } from '../../bank/loans/open.ts';
 import { chain, id, isChainDone } from '../../client/index.ts';
 import { type DayPlan, loanOf } from './plan.ts';
 
@@ -34,7 +34,7 @@ export async function fillLoans(
       (_, i) => loanOf(institution, plan, first + i),
     );
     await createChains(
-      loans.map((loan) => chain(accountsOf(loan))),
+      loans.map((loan) => chain(loanAccounts(loan))),
       (accounts) => client.createAccounts(accounts),
     );
     await createChains(loans.flatMap(firstChainsOf), (transfers) =>

@@ -1,5 +1,5 @@
 import { msText, timeText } from '../../sim/report/html/format.ts';
-import { logScale, type Scale } from '../../sim/report/html/scales.ts';
+import { type AxisScale, logScale } from '../../sim/report/html/scales.ts';
 import { element, line, path, svg, text, titled, xAxis } from '../../sim/report/html/svg.ts';
 import { FAULT_KINDS } from './plan.ts';
 import { gapsOf, type RoundReport, spread } from './report.ts';
@@ -55,13 +55,13 @@ export function gapChart(rounds: readonly RoundReport[]): string {
  * Returns a logarithmic scale that covers all gaps, with ticks at 1, 2 and 5 times each power of
  * 10.
  */
-function scaleFor(gapsMs: readonly number[]): Scale {
+function scaleFor(gapsMs: readonly number[]): AxisScale {
   const [min, max] = [Math.max(1, Math.min(100, ...gapsMs)), Math.max(1_000, ...gapsMs)];
   const { at, ticks } = logScale(min, max, LEFT, WIDTH - RIGHT);
   return { at, ticks: ticks.flatMap((ms) => [ms, 2 * ms, 5 * ms]).slice(0, -2) };
 }
 
-function row(rounds: readonly RoundReport[], { at }: Scale, top: number): string {
+function row(rounds: readonly RoundReport[], { at }: AxisScale, top: number): string {
   const marks = CLIENTS.flatMap(({ lost, offsetY, mark }) => {
     const medianMs = spread(gapsOf(rounds, lost))?.p50;
     if (medianMs === undefined) return [];

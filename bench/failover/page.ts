@@ -17,7 +17,7 @@ import {
  * Renders a failover report as a self-contained HTML page. `again` is the command that repeats the
  * run.
  */
-export function pageOf(report: FailoverReport, again: string): string {
+export function failoverPage(report: FailoverReport, again: string): string {
   const { rounds, seed } = report;
   const bitten = rounds.filter((round) => round.bitten);
   const body = [

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { pageOf } from './page.ts';
+import { failoverPage } from './page.ts';
 import { planRound } from './plan.ts';
 import { type FailoverReport, isOk, type RoundReport, summarize } from './report.ts';
 import { reportText } from './text.ts';
@@ -64,7 +64,7 @@ describe('a report', () => {
 
   it('shows results, faults and the command to repeat it, as text and as a self-contained page', () => {
     const lost = report(FOUR, ['7 was acknowledged and is lost']);
-    const page = pageOf(lost, 'bench failover --seed 1');
+    const page = failoverPage(lost, 'bench failover --seed 1');
     for (const text of [page, reportText(lost, 'bench failover --seed 1')]) {
       expect(text).toContain('7 was acknowledged and is lost');
       expect(text).toContain('bench failover --seed 1');
@@ -79,7 +79,7 @@ describe('a report', () => {
 describe('the page', () => {
   it('has one picture with a legend, and a unit at each time', () => {
     const slow = round(5, { zones: [zone('hz1', true, 45_000), zone('hz2', false, 1_250)] });
-    const page = pageOf(report([...FOUR, slow]), 'again');
+    const page = failoverPage(report([...FOUR, slow]), 'again');
     expect(page.match(/<svg/g)).toHaveLength(1);
     expect(page).toMatch(/<text[^>]*>worst client of a zone that was hit</);
     expect(page).toContain('>1,250 ms</td>');
@@ -90,14 +90,14 @@ describe('the page', () => {
   it.each([[[]], [[round(1, { bitten: false })]]])(
     'says why it fails if no fault hit a leader',
     (idle) => {
-      const page = pageOf(report(idle), 'again');
+      const page = failoverPage(report(idle), 'again');
       expect(page).toContain('<b>fail</b>: too few faults hit a leader');
       expect(page).not.toMatch(/NaN|Infinity|undefined|null/);
     },
   );
 
   it('names the round in which something was wrong, as text', () => {
-    const page = pageOf(report([round(3, { wrong: ['<7> is lost'] })]), 'again');
+    const page = failoverPage(report([round(3, { wrong: ['<7> is lost'] })]), 'again');
     expect(page).toContain('<li>round 3: &lt;7&gt; is lost</li>');
   });
 });

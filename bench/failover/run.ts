@@ -8,7 +8,7 @@ import {
   type EngineOptions,
   withEngine,
 } from '../../live/drill/engine.ts';
-import { type SettleGoal, settle } from '../../live/drill/settle.ts';
+import { awaitRecovery, type SettleGoal } from '../../live/drill/settle.ts';
 import { until } from '../../live/until.ts';
 import { isServed, Outcome } from '../../sim/load/request-log.ts';
 import type { FaultRecord } from '../../sim/plan/plan.ts';
@@ -235,7 +235,7 @@ class Rounds {
   }
 
   async #settle(goal: SettleGoal): Promise<void> {
-    this.#engine.findings.push(...(await settle(this.#engine, [goal])).findings);
+    this.#engine.findings.push(...(await awaitRecovery(this.#engine, [goal])).findings);
   }
 
   #takeFindings(): string[] {

@@ -1,6 +1,6 @@
 import { AccountFlag } from '../../client/index.ts';
 import type { Traffic } from '../../live/drill/load.ts';
-import { accountsOf } from '../../live/drill/wire.ts';
+import { toNewAccounts } from '../../live/drill/wire.ts';
 import type { LoadAccounts } from '../../sim/load/accounts.ts';
 import { type NewRequest, RequestKind } from '../../sim/load/requests.ts';
 import { ZONES } from '../../sim/world/topologies.ts';
@@ -27,7 +27,9 @@ export class FailoverLoad {
   readonly #poor: readonly (number | undefined)[];
 
   constructor(accounts: LoadAccounts) {
-    const flags = accountsOf(accounts.records(0, accounts.count)).map((account) => account.flags);
+    const flags = toNewAccounts(accounts.records(0, accounts.count)).map(
+      (account) => account.flags,
+    );
     const having = (wanted: number) =>
       accounts.ofUnit.slice(1).map((all) => [...all].filter((one) => flags[one] === wanted));
     this.#rich = having(0).map((all) => all.slice(0, RICH_PER_UNIT));

@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { EvenkeelClient } from '../../client/index.ts';
 import type { LocalCluster } from '../../live/cluster/local-cluster.ts';
-import { Feed } from '../../tools/feed/feed.ts';
+import { CdcFeed } from '../../tools/feed/feed.ts';
 import type { FeedTarget } from '../../tools/feed/target.ts';
 import { type OnClusterOptions, onCluster, SETTLE_MS_MAX } from '../on-cluster.ts';
 import { loadAtRate, loadCount, loadFully, openLoad } from '../runner/load.ts';
@@ -137,7 +137,7 @@ async function besideStalledFeed<T>(cluster: LocalCluster, work: () => Promise<T
   const options = { feedName: 'stalled', after: 0n, endsCaughtUp: false, onEvent: () => {} };
   try {
     const open = () => Promise.resolve(target);
-    const feed = await Feed.create({ ...options, cluster: client, open }, stop.signal);
+    const feed = await CdcFeed.create({ ...options, cluster: client, open }, stop.signal);
     const stopped = () => {
       stop.abort();
       stall.resolve();

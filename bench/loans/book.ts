@@ -3,7 +3,7 @@ import { type Agreement, type Day, type Institution, Loan } from '../../bank/ind
 import { userDataOfAgreement } from '../../bank/instalments/agreement.ts';
 import { userDataOfEvent } from '../../bank/instalments/events.ts';
 import { transfersOfDraw } from '../../bank/loans/draw.ts';
-import { accountsOf, grantOf } from '../../bank/loans/open.ts';
+import { grantOf, loanAccounts } from '../../bank/loans/open.ts';
 import { firstIdOfVersion, type LoanVersion, versionRecord } from '../../bank/loans/version.ts';
 import { scheduleOf } from '../../bank/schedule/plan.ts';
 import { chain, id, type NewTransfer } from '../../client/index.ts';
@@ -65,7 +65,7 @@ export async function lend(
   for (let first = 0; first < loans.length; first += LOANS_A_REQUEST) {
     const some = loans.slice(first, first + LOANS_A_REQUEST);
     await createChains(
-      some.map((loan) => chain(accountsOf(loan, agreedOf(loan)))),
+      some.map((loan) => chain(loanAccounts(loan, agreedOf(loan)))),
       (accounts) => client.createAccounts(accounts),
     );
     await bookChains(institution, some.flatMap(firstChainsOf));

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { inParallel } from '../../bank/basics/in-parallel.ts';
 import { Institution, loanBook, openInstitution } from '../../bank/index.ts';
-import { accountsOf } from '../../bank/loans/open.ts';
+import { loanAccounts } from '../../bank/loans/open.ts';
 import { chain, type Ledger } from '../../client/index.ts';
 import { MAIN } from '../../package/files.ts';
 import { createChains } from '../day/fill.ts';
@@ -54,7 +54,7 @@ function beside<T>(
     await inParallel(charters, OPENED_AT_ONCE, async (charter) => {
       const { institution } = await openInstitution(stage.client, charter);
       const loans = Array.from({ length: PLAN.borrowers }, (_, i) => loanOf(institution, PLAN, i));
-      const chains = loans.map((loan) => chain(accountsOf(loan)));
+      const chains = loans.map((loan) => chain(loanAccounts(loan)));
       await createChains(chains, (accounts) => stage.client.createAccounts(accounts));
     });
     await cluster.seal(SETTLE_MS_MAX);

@@ -1,5 +1,5 @@
 import { book, type Load } from '../runner/load.ts';
-import { afterSeconds, closedLoop, reasonOf } from '../runner/loops.ts';
+import { afterSeconds, closedLoop, failureLabel } from '../runner/loops.ts';
 import { openLoop } from '../runner/open-loop.ts';
 
 /** Transfers per batch. Half of the clients send batches, and the other half single transfers. */
@@ -88,7 +88,7 @@ export class LargeClients {
       count.booked += size;
       return size;
     } catch (error) {
-      const code = reasonOf(error);
+      const code = failureLabel(error);
       count.failures[code] = (count.failures[code] ?? 0) + size;
       return 0;
     }

@@ -19,7 +19,7 @@ import type { Workload } from './workload.ts';
  * Renders a `bench peers` report as a self-contained HTML page. `again` is the command that repeats
  * the run.
  */
-export function pageOf(report: PeersReport, again: string): string {
+export function peersPage(report: PeersReport, again: string): string {
   const body = [
     `<header><p class="brand">Evenkeel · peers, alternating on one machine</p>
 <h1>Durable transfers, side by side</h1>

@@ -5,7 +5,7 @@ import { CHART_STYLE, latencyChart, staysChart } from './charts.ts';
 import type { RoomsReport } from './report.ts';
 import { ALL_HOLDS, PHASE_COLUMNS, phaseRows, phaseText } from './text.ts';
 
-export function pageOf(report: RoomsReport, again: string): string {
+export function zonesPage(report: RoomsReport, again: string): string {
   const latencyKey = key({ p50Ms: 'median', p99Ms: '99 %', slowestMs: 'slowest' });
   const staysKey = key({ leads: 'leads', votes: 'votes', follows: 'has a non-voting replica' });
   const body = [

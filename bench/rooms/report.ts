@@ -77,7 +77,7 @@ export function phaseOf(
   return { name, ...statsOf(span, sent), pauseMs: Math.round(Math.max(0, ...gaps)) };
 }
 
-export function timelineOf(endMs: number, sent: readonly TransferTiming[]): SpanStats[] {
+export function spanStatsOf(endMs: number, sent: readonly TransferTiming[]): SpanStats[] {
   const steps = Array.from(
     { length: Math.ceil(endMs / TIMELINE_STEP_MS) },
     (): TransferTiming[] => [],

@@ -11,7 +11,7 @@ import { isSettled, registryViewOf, unitPlacements } from '../../tools/cluster/u
 import { type OnClusterOptions, onCluster } from '../on-cluster.ts';
 import { RoomsAccounts } from './accounts.ts';
 import { SteadyLoad } from './load.ts';
-import { type LoadSpan, phaseOf, type RoomsReport, timelineOf } from './report.ts';
+import { type LoadSpan, phaseOf, type RoomsReport, spanStatsOf } from './report.ts';
 import { Stays } from './stays.ts';
 import { phaseText } from './text.ts';
 
@@ -105,7 +105,7 @@ class Scenario {
       failed: failures.length,
       pauseMs: Math.max(...phases.map(({ pauseMs }) => pauseMs)),
       phases,
-      timeline: timelineOf(phases.at(-1)!.toMs, sent),
+      timeline: spanStatsOf(phases.at(-1)!.toMs, sent),
       stays: this.#stays.all,
     };
   }

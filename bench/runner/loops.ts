@@ -84,7 +84,7 @@ export async function sendAtRate(rate: RateOptions, send: SendRequest): Promise<
       await send(number, dueMs);
     } catch (error) {
       if (!recordsFailures) throw error;
-      timings.failures.set(number, reasonOf(error));
+      timings.failures.set(number, failureLabel(error));
     }
     timings.tookMs[number] = performance.now() - dueMs;
   };
@@ -118,7 +118,7 @@ export async function sendDuring<T>(
 }
 
 /** Returns the label under which reports count a failure: the error's code, or else its text. */
-export function reasonOf(error: unknown): string {
+export function failureLabel(error: unknown): string {
   const hasCode =
     error instanceof RefusedError || error instanceof ClientError || error instanceof BankError;
   return hasCode ? error.code : String(error);

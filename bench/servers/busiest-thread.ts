@@ -13,7 +13,7 @@ import { MAIN } from '../../package/files.ts';
 import { isSettled, replicasOf, unitPlacements } from '../../tools/cluster/unit-placements.ts';
 import { type OnClusterOptions, onCluster, SETTLE_MS_MAX, whenAllowed } from '../on-cluster.ts';
 import { BATCH_MAX, loadCount, openLoad, reuseLoad } from '../runner/load.ts';
-import { NO_TIMED_SEALS, settle } from '../settle.ts';
+import { awaitIdle, NO_TIMED_SEALS } from '../settle.ts';
 import { type ThreadUsage, threadUsageOf } from '../threads.ts';
 import { CLOCK_FILE, slowClocks } from './slow-clock.ts';
 
@@ -182,7 +182,7 @@ async function loadTogether(
   const times: Busiest[] = [];
   for (const { running, before, loaded } of runs) {
     await waitFor(running.views, 'the books', areCaughtUp);
-    await settle(running.cluster, running.views);
+    await awaitIdle(running.cluster, running.views);
     const settled = usageOf(running);
     const most = (after: ThreadUsage[], thread: keyof Busiest): number =>
       Math.max(...after.map((one, i) => one[thread] - before[i]![thread])) /

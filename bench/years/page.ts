@@ -14,7 +14,7 @@ export const FIGURES: Readonly<Record<string, (figures: WindowStats) => number>>
 const [WIDTH, HEIGHT, LEFT, TOP, BOTTOM] = [265, 220, 44, 30, 180];
 const STYLE = 'polyline { fill: none; stroke: var(--line-a); stroke-width: 2 }';
 
-export function pageOf({ windows, transfers, accounts }: YearsReport): string {
+export function yearsPage({ windows, transfers, accounts }: YearsReport): string {
   const numbers = windows.map(({ window }) => window);
   const panels = Object.entries(FIGURES).flatMap(([name, figureOf], i) => {
     const [left, right] = [i * WIDTH + LEFT, (i + 1) * WIDTH - 14];

@@ -44,7 +44,7 @@ export function limitsOf(flags: GrantFlags): Omit<NewGrant, 'name' | 'role'> {
   };
 }
 
-export function ledgersOf({ ledger }: GrantFlags, all: readonly Ledger[]): number[] | undefined {
+export function grantLedgers({ ledger }: GrantFlags, all: readonly Ledger[]): number[] | undefined {
   return ledger && [...new Set(ledger.map((text) => parseLedger(all, text).number))];
 }
 

@@ -7,7 +7,7 @@ import { FailedError } from '../../tools/terminal/exit.ts';
 import { addValue } from '../../tools/terminal/parse.ts';
 import { printOut } from '../../tools/terminal/show.ts';
 import { type ConnectionFlags, withClient, withConnection } from '../cluster/connect.ts';
-import { type GrantFlags, ledgersOf, limitsOf, parseGrant } from './grant-flags.ts';
+import { type GrantFlags, grantLedgers, limitsOf, parseGrant } from './grant-flags.ts';
 import { groupsText, identityIn, identityText } from './grant-text.ts';
 
 type Flags = ConnectionFlags & GrantFlags;
@@ -54,7 +54,7 @@ function grant(name: string, role: string, flags: Flags): Promise<void> {
   return withClient(flags, async (client) => {
     const existing = await client.ledgers();
     const { changed } = await client
-      .grant({ ...wanted, ledgers: ledgersOf(flags, existing) })
+      .grant({ ...wanted, ledgers: grantLedgers(flags, existing) })
       .catch(explainOldServer);
     await reportRights(client, name, changed, existing, flags);
   });
@@ -80,7 +80,7 @@ function revoke(name: string, role: string, flags: Flags): Promise<void> {
   const holder = parseGrant(name, role, flags);
   return withClient(flags, async (client) => {
     const existing = await client.ledgers();
-    const ledgers = ledgersOf(flags, existing);
+    const ledgers = grantLedgers(flags, existing);
     // Check first: `changed` is also false on a retry whose first attempt revoked the grant.
     const { grants } = await client.grants();
     const had = grants.some(

@@ -4,7 +4,7 @@ import { identityOf } from '../../server/system/files/data-folder.ts';
 import { UserCalls } from '../../tools/cluster/user-calls.ts';
 import { type TopologyResult, topologiesOf } from '../../tools/health/topology-result.ts';
 import { FailedError, MisuseError } from '../../tools/terminal/exit.ts';
-import { credentialsOf } from '../cluster/credentials.ts';
+import { clientCredentials } from '../cluster/credentials.ts';
 import { queryAll } from '../cluster/query-servers.ts';
 import type { ServersFlags } from '../cluster/servers-flags.ts';
 
@@ -21,8 +21,8 @@ export async function withSources(
   use: (sources: readonly LogSource[]) => Promise<void>,
 ): Promise<void> {
   if (flags.data !== undefined) return use(folderSources(flags.data));
-  const members = membersOf(await queryAll(flags));
-  const calls = new UserCalls(credentialsOf(flags));
+  const members = listedServers(await queryAll(flags));
+  const calls = new UserCalls(clientCredentials(flags));
   try {
     await use(members.map(([server, address]) => serverSource(server, address, calls)));
   } finally {
@@ -53,7 +53,9 @@ function folderSources(folders: readonly string[]): LogSource[] {
  * Returns the id and address of every server that any topology response lists, sorted by id, so
  * that a server cannot escape an audit by not responding. Throws `unavailable` if none responded.
  */
-export function membersOf(results: readonly TopologyResult[]): [server: number, address: string][] {
+export function listedServers(
+  results: readonly TopologyResult[],
+): [server: number, address: string][] {
   const named = topologiesOf(results).flatMap(({ servers }) => servers);
   const members = new Map(named.map(({ id, address }) => [id, address]));
   const errors: string[] = [];

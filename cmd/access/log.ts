@@ -6,7 +6,7 @@ import type { LogSource } from '../../server/api/access-log/source.ts';
 import { verifyAccessLogs } from '../../server/api/access-log/verify.ts';
 import { EXIT_FAILED, FailedError, MisuseError } from '../../tools/terminal/exit.ts';
 import { printing, printLine, printTable } from '../../tools/terminal/output.ts';
-import { Progress } from '../../tools/terminal/progress.ts';
+import { ProgressLine } from '../../tools/terminal/progress.ts';
 import { toJson } from '../../tools/terminal/show.ts';
 import { parseTimestamp } from '../../tools/terminal/time.ts';
 import { withServers } from '../cluster/connect.ts';
@@ -78,7 +78,7 @@ async function list(
 }
 
 async function verify(sources: readonly LogSource[], { json }: Flags): Promise<void> {
-  const progress = new Progress();
+  const progress = new ProgressLine();
   progress.step('checking the access logs');
   const verdict = await verifyAccessLogs(countingBytes(sources, progress));
   progress.stop();
@@ -90,7 +90,7 @@ async function verify(sources: readonly LogSource[], { json }: Flags): Promise<v
   else if (unread.length > 0) process.exitCode = EXIT_UNREAD;
 }
 
-function countingBytes(sources: readonly LogSource[], progress: Progress): LogSource[] {
+function countingBytes(sources: readonly LogSource[], progress: ProgressLine): LogSource[] {
   let bytes = 0;
   return sources.map((source) => ({
     server: source.server,

@@ -5,7 +5,7 @@ import { fetchPolicy } from '../../tools/audit/policy-file.ts';
 import { UserCalls } from '../../tools/cluster/user-calls.ts';
 import { toJson } from '../../tools/terminal/show.ts';
 import { type ConnectionFlags, withClient, withConnection } from '../cluster/connect.ts';
-import { credentialsOf } from '../cluster/credentials.ts';
+import { clientCredentials } from '../cluster/credentials.ts';
 
 export function register(audit: Command): void {
   withConnection(audit.command('policy')).action((flags: ConnectionFlags) =>
@@ -15,7 +15,7 @@ export function register(audit: Command): void {
 
 async function print(client: EvenkeelClient, flags: ConnectionFlags): Promise<void> {
   const { servers } = await client.topology();
-  const calls = new AuditCalls(new UserCalls(credentialsOf(flags)));
+  const calls = new AuditCalls(new UserCalls(clientCredentials(flags)));
   try {
     const { notes, ...result } = await fetchPolicy(servers, (address) => calls.keys(address));
     for (const note of notes) console.error(note);

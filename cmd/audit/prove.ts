@@ -7,13 +7,13 @@ import { onBackup } from '../backup/backup-flags.ts';
 import { type IdentityFlags, identitiesIn, identityOption } from '../backup/key-flags.ts';
 import { type NameFlags, parseAccount, withNameLedger } from '../ledger/account-arg.ts';
 import {
+  addNotesFlag,
   type ExportFlags,
+  flagPeriod,
   makeBundle,
   type PeriodFlags,
   parsePoint,
-  periodOf,
   withExport,
-  withNotes,
   withPeriod,
 } from './export/export-flags.ts';
 import type { ExportSource } from './export/export-source.ts';
@@ -39,7 +39,7 @@ export function register(audit: Command): void {
   );
   withPeriod(withNameLedger(prove.command('statement <account> <folder>'))).action(
     (account: string, folder: string, flags: PeriodFlags & NameFlags) =>
-      makeBundle(folder, flags, periodOf(flags), accountScope('account', account, flags)),
+      makeBundle(folder, flags, flagPeriod(flags), accountScope('account', account, flags)),
   );
   withAt(prove.command('trial-balance <folder>')).action((folder: string, flags: AtFlags) =>
     write(folder, flags, { kind: 'trial-balance' }),
@@ -59,7 +59,7 @@ function write(folder: string, flags: AtFlags, scope: BundleScope): Promise<void
   return makeBundle(folder, flags, periodAt(flags), () => scope);
 }
 
-function periodAt({ at }: AtFlags): ReturnType<typeof periodOf> {
+function periodAt({ at }: AtFlags): ReturnType<typeof flagPeriod> {
   return { from: null, to: at === undefined ? null : parsePoint('--at', at, 'end') };
 }
 
@@ -74,7 +74,7 @@ function accountScope(
 
 function registerTransfer(prove: Command): void {
   withExport(
-    withNotes(prove.command('transfer <id> <folder>'))
+    addNotesFlag(prove.command('transfer <id> <folder>'))
       .option('--backup <place>', 'the backup in which to look for an archived transfer')
       .option('--from <point>', 'search the backup after this epoch, or from this time on')
       .option('--to <point>', 'search the backup up to and including this epoch or time')
@@ -91,7 +91,7 @@ async function proveTransfer(id: string, folder: string, flags: TransferFlags): 
   const transfer = parseId('id', id);
   if (backup === undefined && (flags.from ?? flags.to ?? flags.identity) !== undefined)
     throw new MisuseError('--from, --to and --identity are for the search in --backup');
-  const search = { transfer, ...periodOf(flags), identities: await identitiesIn(flags) };
+  const search = { transfer, ...flagPeriod(flags), identities: await identitiesIn(flags) };
   const scopeOf = () => ({ kind: 'transfer', transfer }) as const;
   try {
     await makeBundle(folder, flags, { from: null, to: null }, scopeOf);

@@ -4,7 +4,7 @@ import { UserCalls } from '../../tools/cluster/user-calls.ts';
 import { FailedError } from '../../tools/terminal/exit.ts';
 import { printOut } from '../../tools/terminal/show.ts';
 import { withServers } from '../cluster/connect.ts';
-import { credentialsOf } from '../cluster/credentials.ts';
+import { clientCredentials } from '../cluster/credentials.ts';
 import { queryAll, viewsOf } from '../cluster/query-servers.ts';
 import type { ServersFlags } from '../cluster/servers-flags.ts';
 
@@ -21,7 +21,7 @@ export function register(audit: Command): void {
 /** Runs `audit rotate-keys`: sends the request to one server, which coordinates the rest. */
 async function rotateKeys(flags: ServersFlags): Promise<void> {
   const address = await chooseServer(flags);
-  const calls = new AuditCalls(new UserCalls(credentialsOf(flags)));
+  const calls = new AuditCalls(new UserCalls(clientCredentials(flags)));
   try {
     const generation = await calls.rotateKeys(address, ROTATION_MS_MAX);
     const text = `line ${generation + 1} of the secret file signs from now on: give auditors what 'evenkeel audit policy' prints`;

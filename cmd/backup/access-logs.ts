@@ -3,8 +3,8 @@ import { addAccessLog } from '../../tools/backup/access-log.ts';
 import type { Recipients } from '../../tools/backup/keys.ts';
 import { type CallError, UserCalls } from '../../tools/cluster/user-calls.ts';
 import { FailedError } from '../../tools/terminal/exit.ts';
-import { membersOf } from '../access/log-sources.ts';
-import { credentialsOf } from '../cluster/credentials.ts';
+import { listedServers } from '../access/log-sources.ts';
+import { clientCredentials } from '../cluster/credentials.ts';
 import { queryAll } from '../cluster/query-servers.ts';
 import type { ServersFlags } from '../cluster/servers-flags.ts';
 import type { BackupJob } from './backup-flags.ts';
@@ -25,8 +25,8 @@ export async function addAccessLogs(
   recipients: Recipients | undefined,
   flags: ServersFlags,
 ): Promise<number> {
-  const members = membersOf(await queryAll(flags));
-  const calls = new UserCalls(credentialsOf(flags));
+  const members = listedServers(await queryAll(flags));
+  const calls = new UserCalls(clientCredentials(flags));
   const failures: string[] = [];
   let files = 0;
   for (const [id, address] of members) {

@@ -6,7 +6,7 @@ import type { CutPoint } from '../../tools/backup/folder-names.ts';
 import { openStore } from '../../tools/backup/store/open-store.ts';
 import { misuseOnError } from '../../tools/terminal/exit.ts';
 import { interruptible } from '../../tools/terminal/interrupt.ts';
-import { type Progress, withProgress } from '../../tools/terminal/progress.ts';
+import { type ProgressLine, withProgress } from '../../tools/terminal/progress.ts';
 import { parsePoint } from '../audit/export/export-flags.ts';
 import type { IdentityFlags } from './key-flags.ts';
 
@@ -69,7 +69,7 @@ export function policyOf({ policy }: BackupFlags): Uint8Array | null {
 export interface BackupJob {
   readonly store: SharedStore;
   readonly signal: AbortSignal;
-  readonly progress: Progress;
+  readonly progress: ProgressLine;
   /** Displays the number of records processed. Throws once the user has pressed Ctrl-C. */
   readonly onProgress: (done: number, total: number) => void;
   readonly onWarning: (text: string) => void;

@@ -2,7 +2,7 @@ import { GrpcStatus } from '../../client/connection/call-end.ts';
 import { AuditCalls } from '../../server/audit/calls.ts';
 import { type CallError, UserCalls } from '../../tools/cluster/user-calls.ts';
 import { addressesOf } from '../cluster/addresses.ts';
-import { credentialsOf } from '../cluster/credentials.ts';
+import { clientCredentials } from '../cluster/credentials.ts';
 import type { ServersFlags } from '../cluster/servers-flags.ts';
 
 /**
@@ -11,7 +11,7 @@ import type { ServersFlags } from '../cluster/servers-flags.ts';
  * each server once, and only warns if all fail.
  */
 export async function confirmCut(flags: ServersFlags, time: string): Promise<void> {
-  const calls = new AuditCalls(new UserCalls(credentialsOf(flags)));
+  const calls = new AuditCalls(new UserCalls(clientCredentials(flags)));
   let failure: CallError | undefined;
   for (const address of addressesOf(flags)) {
     failure = await calls.confirmBackup(address, time).then(

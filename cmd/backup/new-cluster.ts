@@ -9,7 +9,7 @@ import {
   carrySettings,
   type DroppedSetting,
 } from '../../tools/backup/restore/settings.ts';
-import { CLIENT_FILE, serversIn, writeClusterFiles } from '../../tools/init/cluster-files.ts';
+import { CLIENT_FILE, serverFolders, writeClusterFiles } from '../../tools/init/cluster-files.ts';
 import { configsOf, type LayoutFlags } from '../../tools/init/configs.ts';
 import { table } from '../../tools/terminal/show.ts';
 import { addAdministrator } from '../access/administrators.ts';
@@ -44,11 +44,11 @@ export function planOnMachines(
   const flags = { ...layout, administrator, units: `${units.length}`, spareUnits: `${spareUnits}` };
   const given = configsOf(clusterId, flags).map((config) => ({
     ...config,
-    ledgers: ledgersOf(registry),
+    ledgers: configLedgers(registry),
   }));
   const { configs, survives, dropped } = carrySettings(given, settings, registry, !isNamed);
   const { administrators } = configs[0]!.access!;
-  const servers = serversIn(root, configs).map((server) => ({
+  const servers = serverFolders(root, configs).map((server) => ({
     ...server,
     dataFolder: `${server.folder}-data`,
   }));
@@ -105,7 +105,7 @@ function adminsToReissue(settings: CutSettings | null): string[] {
  * Returns the ledgers in the form of a server's configuration, which has no ISO currency codes.
  * Those are restored with the cluster registry.
  */
-export function ledgersOf({
+export function configLedgers({
   ledgers,
 }: CutAbout['registry']): { ledger: number; currency: string; scale: number }[] {
   return ledgers.map(({ ledger, currency, scale }) => ({ ledger, currency, scale }));

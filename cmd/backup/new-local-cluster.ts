@@ -4,7 +4,7 @@ import { carryToLocal } from '../../tools/backup/restore/settings.ts';
 import { unitFlagsText } from '../../tools/init/unit-flags.ts';
 import { clusterIn, writeCluster } from '../../tools/local/cluster-folder.ts';
 import { switchLine } from '../cluster/client-file.ts';
-import { ledgersOf, type RestorePlan, type SourceCluster } from './new-cluster.ts';
+import { configLedgers, type RestorePlan, type SourceCluster } from './new-cluster.ts';
 
 /** Plans a restored cluster of 3 zones on this machine, in a folder that `evenkeel up` can run. */
 export function planLocal(
@@ -16,7 +16,7 @@ export function planLocal(
   const counts = { units: units.length, spareUnits };
   const cluster = {
     ...clusterIn(root, counts, zones),
-    ledgers: ledgersOf(registry),
+    ledgers: configLedgers(registry),
   };
   return {
     clusterId: cluster.clusterId,

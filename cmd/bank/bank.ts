@@ -14,7 +14,7 @@ import { ledgerProblem } from '../../server/core/registry/ledger-definition.ts';
 import { readJsonFile } from '../../server/system/text/text-file.ts';
 import { MisuseError } from '../../tools/terminal/exit.ts';
 import { formatId, parseWhole } from '../../tools/terminal/parse.ts';
-import { Progress } from '../../tools/terminal/progress.ts';
+import { ProgressLine } from '../../tools/terminal/progress.ts';
 import { printOut, toJson } from '../../tools/terminal/show.ts';
 import { unwrap } from '../cluster/bank-calls.ts';
 import { type ConnectionFlags, withClient, withConnection } from '../cluster/connect.ts';
@@ -109,7 +109,7 @@ async function open(
   flags: OpenFlags,
 ): Promise<void> {
   const { backdate } = flags;
-  if (backdate) new Progress({ plain: true }).step('booking the differences');
+  if (backdate) new ProgressLine({ plain: true }).step('booking the differences');
   const opened = await unwrap(
     client.bank.openInstitution({ ledger: charter.ledger.number, file, backdate }),
   );

@@ -36,7 +36,7 @@ export async function partyOf(
   );
 }
 
-export function loanNumberOf({ loan }: LoanFlags): number | undefined {
+export function loanFlagOf({ loan }: LoanFlags): number | undefined {
   return loan === undefined ? undefined : parseWhole('--loan', loan, LOAN_NUMBER_MAX);
 }
 

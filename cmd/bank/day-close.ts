@@ -10,7 +10,7 @@ import {
   formatDay,
   type Institution,
 } from '../../bank/index.ts';
-import { Progress } from '../../tools/terminal/progress.ts';
+import { ProgressLine } from '../../tools/terminal/progress.ts';
 import { toJson } from '../../tools/terminal/show.ts';
 import { timeText } from '../../tools/terminal/time.ts';
 import { exitWith } from '../exit-with.ts';
@@ -33,7 +33,7 @@ export async function closeDays(
   flags: InstitutionsFlags & { readonly withMissed?: true },
 ): Promise<void> {
   const json = flags.json === true;
-  const progress = new Progress({ plain: true });
+  const progress = new ProgressLine({ plain: true });
   const show = (events: number) => {
     if (events >= MANY_EVENTS) progress.update(`closing: ${events} events since midnight are read`);
   };

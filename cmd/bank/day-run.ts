@@ -11,7 +11,7 @@ import {
   workDays,
 } from '../../bank/index.ts';
 import { giveWayToServers } from '../../server/system/priority.ts';
-import { Progress } from '../../tools/terminal/progress.ts';
+import { ProgressLine } from '../../tools/terminal/progress.ts';
 import { printOut } from '../../tools/terminal/show.ts';
 import { needingService, workByService } from './day-service.ts';
 import {
@@ -37,7 +37,7 @@ export async function runDays(
     console.error('warning: without the role writer a server does the work, at the default rates');
   giveWayToServers();
   const pace = new WorkPace(rates);
-  const progress = new Progress({ plain: true });
+  const progress = new ProgressLine({ plain: true });
   progress.step('working out interest');
   return runJobs(institutions, flags, (institution) =>
     run(institution, viaService.has(institution) ? null : pace, flags, progress),
@@ -53,7 +53,7 @@ async function run(
   institution: Institution,
   pace: WorkPace | null,
   flags: InstitutionsFlags,
-  progress: Progress,
+  progress: ProgressLine,
 ): Promise<void> {
   const name = institution.ledger.currency;
   const refused = { count: 0, first: '' };

@@ -13,7 +13,7 @@ import { overdueDays } from '../../bank/institution/calendar.ts';
 import { EvenkeelClient } from '../../client/index.ts';
 import { giveWayToServers } from '../../server/system/priority.ts';
 import { EXIT_FAILED } from '../../tools/terminal/exit.ts';
-import { Progress } from '../../tools/terminal/progress.ts';
+import { ProgressLine } from '../../tools/terminal/progress.ts';
 import { printOut, table, toJson } from '../../tools/terminal/show.ts';
 import { addressesOf } from '../cluster/addresses.ts';
 import { withClient } from '../cluster/connect.ts';
@@ -73,7 +73,7 @@ export function register(program: Command): void {
       const target = optionalDay('date', date);
       return forInstitutions(flags, (all) => {
         giveWayToServers();
-        const progress = new Progress({ plain: true });
+        const progress = new ProgressLine({ plain: true });
         progress.step('checking the books');
         return runJobs(all, flags, (institution) => check(institution, target, flags, progress));
       });
@@ -158,7 +158,7 @@ async function check(
   institution: Institution,
   target: Day | undefined,
   flags: InstitutionsFlags,
-  progress: Progress,
+  progress: ProgressLine,
 ): Promise<void> {
   const day = target ?? (await institution.today()) - 1;
   if (target === undefined && day < institution.firstDay) {

@@ -7,7 +7,7 @@ import { parseEncoding } from '../../tools/migrate/csv/encodings.ts';
 import { FileError } from '../../tools/migrate/csv/file-error.ts';
 import { MisuseError } from '../../tools/terminal/exit.ts';
 import { parseWhole, U32_MAX } from '../../tools/terminal/parse.ts';
-import { Progress } from '../../tools/terminal/progress.ts';
+import { ProgressLine } from '../../tools/terminal/progress.ts';
 import { table, toJson } from '../../tools/terminal/show.ts';
 import { unwrap, withRetryHint } from '../cluster/bank-calls.ts';
 import type { CsvFlags } from '../options/csv.ts';
@@ -53,7 +53,7 @@ export function runImport<Item extends Contract, Planned extends RowPlan>(
     dateOrder: flags.dateOrder,
     isMinorUnits: flags.minorUnits === true,
   };
-  const progress = new Progress({ plain: true });
+  const progress = new ProgressLine({ plain: true });
   return forInstitution(flags, async (institution) => {
     const { client, ledger } = institution;
     progress.step('checking the file');

@@ -23,7 +23,7 @@ export async function listLoans(
     const { limit, principal, owed, due, daysPastDue, claim } = standing;
     return {
       loan: number,
-      kind: kindOf(loans[i]!),
+      kind: loanKind(loans[i]!),
       product: contract.product,
       firstDay: formatDay(contract.firstDay),
       limit,
@@ -54,7 +54,7 @@ export async function listLoans(
   console.log(table([head, ...cells], [4, 5, 6, 7]));
 }
 
-export function kindOf({ contract }: Loan): string {
+export function loanKind({ contract }: Loan): string {
   return contract.instalments === undefined ? 'credit line' : 'instalment loan';
 }
 

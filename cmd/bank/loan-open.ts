@@ -16,7 +16,7 @@ import { MisuseError } from '../../tools/terminal/exit.ts';
 import { formatId, parseAmount, parseId, parseWhole, U32_MAX } from '../../tools/terminal/parse.ts';
 import { printOut } from '../../tools/terminal/show.ts';
 import { dayField, unwrap, withRetryHint } from '../cluster/bank-calls.ts';
-import { type LoanFlags, loanName, loanNumberOf } from './borrower-arg.ts';
+import { type LoanFlags, loanFlagOf, loanName } from './borrower-arg.ts';
 import { forInstitution, idFields, withInstitution } from './institutions.ts';
 import {
   amountsOf,
@@ -101,7 +101,7 @@ function open(borrower: string | undefined, flags: OpenFlags): Promise<void> {
     borrower === undefined ? accountId() >> 64n : parseId('borrower', borrower, 2n ** 64n - 1n);
   const product = parseWhole('--product', flags.product, U32_MAX, 1);
   const hasSchedule = SCHEDULE_FLAGS.some((name) => flags[name] !== undefined);
-  const number = loanNumberOf(flags) ?? (hasSchedule ? 1 : 0);
+  const number = loanFlagOf(flags) ?? (hasSchedule ? 1 : 0);
   const opener = (hasSchedule ? instalmentOpener : lineOpener)(
     { borrower: party, loan: number, product },
     flags,

@@ -6,8 +6,8 @@ import type { BankCalls, BankResponse, Ledger, Note } from '../../client/index.t
 import { formatId, parseId } from '../../tools/terminal/parse.ts';
 import { toJson } from '../../tools/terminal/show.ts';
 import { withRetryHint } from '../cluster/bank-calls.ts';
-import { type NoteFlags, noteOf, withNote } from '../options/note.ts';
-import { type LoanFlags, loanFields, loanNumberOf, loanOf, withBorrower } from './borrower-arg.ts';
+import { type NoteFlags, noteFromFlags, withNote } from '../options/note.ts';
+import { type LoanFlags, loanFields, loanFlagOf, loanOf, withBorrower } from './borrower-arg.ts';
 import { moneyText, withInstitution } from './institutions.ts';
 
 export interface OrderFlags extends LoanFlags, NoteFlags {
@@ -68,7 +68,7 @@ export function withLoan(
   flags: LoanFlags,
   use: (loan: Loan) => Promise<void>,
 ): Promise<void> {
-  const number = loanNumberOf(flags);
+  const number = loanFlagOf(flags);
   return withBorrower(borrower, flags, async (institution, party) =>
     use(await loanOf(institution, party, number)),
   );
@@ -85,7 +85,7 @@ export function runOrder(
   send: OrderCall,
 ): Promise<void> {
   const givenId = flags.id === undefined ? undefined : parseId('--id', flags.id);
-  const note = noteOf(flags);
+  const note = noteFromFlags(flags);
   return withLoan(borrower, flags, async (loan) => {
     const { institution, party } = loan;
     const orderId = givenId ?? institution.clock.newId();

@@ -11,7 +11,7 @@ import { formatId } from '../../tools/terminal/parse.ts';
 import { table, toJson } from '../../tools/terminal/show.ts';
 import { loanFields, loanName } from './borrower-arg.ts';
 import { type InstitutionFlags, moneyText, plural } from './institutions.ts';
-import { kindOf } from './loan-list.ts';
+import { loanKind } from './loan-list.ts';
 import { agreementLines, scheduleJson, scheduleLines } from './loan-schedule.ts';
 import { withFlagName } from './schedule-flags.ts';
 
@@ -38,7 +38,7 @@ export async function showLoan(
   const ofDay = { day: formatDay(day ?? today), due, daysPastDue, payOff };
   const facts = {
     ...loanFields(loan),
-    kind: kindOf(loan),
+    kind: loanKind(loan),
     product: contract.product,
     rate: terms === undefined ? null : formatRate(terms.rate),
     margin: formatRate(contract.margin),

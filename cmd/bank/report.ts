@@ -10,7 +10,7 @@ import {
   profitAndLoss,
   type ReportSection,
 } from '../../bank/index.ts';
-import { Progress } from '../../tools/terminal/progress.ts';
+import { ProgressLine } from '../../tools/terminal/progress.ts';
 import { printOut, table, toJson, widthOf } from '../../tools/terminal/show.ts';
 import {
   forInstitution,
@@ -129,7 +129,7 @@ function textOf(
 }
 
 async function showLoanBook(institution: Institution, { json }: InstitutionFlags): Promise<void> {
-  const progress = new Progress();
+  const progress = new ProgressLine();
   progress.step('reading the loans');
   const show = (loans: number) => progress.update(`${plural(loans, 'loan')} read`);
   const book = await loanBook(institution, show).finally(() => progress.stop());

@@ -1,6 +1,6 @@
 import { writeFileSync } from 'node:fs';
 import type { Command } from 'commander';
-import { pageOf } from '../../bench/failover/page.ts';
+import { failoverPage } from '../../bench/failover/page.ts';
 import { FAULT_KINDS, FAULTS, type FaultKind } from '../../bench/failover/plan.ts';
 import { isOk, summarize } from '../../bench/failover/report.ts';
 import { benchFailover } from '../../bench/failover/run.ts';
@@ -84,7 +84,7 @@ async function run(flags: Flags, signal: AbortSignal): Promise<void> {
     const whole = `${again} --from ${options.from} --rounds ${options.rounds}`;
     const ok = isOk(report);
     const kinds = summarize(report.rounds);
-    if (flags.report !== undefined) writeFileSync(flags.report, pageOf(report, whole));
+    if (flags.report !== undefined) writeFileSync(flags.report, failoverPage(report, whole));
     if (flags.json) console.log(JSON.stringify({ ok, again: whole, kinds, ...report }));
     else console.log(colouredVerdicts(reportText(report, whole)));
     if (!ok) process.exitCode = EXIT_FAILED;

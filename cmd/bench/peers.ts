@@ -1,5 +1,5 @@
 import { writeFileSync } from 'node:fs';
-import { pageOf } from '../../bench/peers/page.ts';
+import { peersPage } from '../../bench/peers/page.ts';
 import type { PeersPlan } from '../../bench/peers/report.ts';
 import { benchPeers } from '../../bench/peers/run.ts';
 import { ROUNDS_MIN } from '../../bench/peers/tables.ts';
@@ -137,7 +137,7 @@ export const peers = preset({
         (name) => `--${name} ${[values[name]].flat().join() || 'none'}`,
       ),
     ];
-    writeFileSync(values.page, pageOf(report, again.join(' ')));
+    writeFileSync(values.page, peersPage(report, again.join(' ')));
   },
 });
 

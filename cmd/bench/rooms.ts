@@ -1,5 +1,5 @@
 import { writeFileSync } from 'node:fs';
-import { pageOf } from '../../bench/rooms/page.ts';
+import { zonesPage } from '../../bench/rooms/page.ts';
 import type { RoomsReport } from '../../bench/rooms/report.ts';
 import { benchRooms } from '../../bench/rooms/run.ts';
 import { ALL_HOLDS, PHASE_COLUMNS, phaseRows, totalsText } from '../../bench/rooms/text.ts';
@@ -27,7 +27,7 @@ export const rooms = preset({
   isOk: ({ ok }) => ok,
   after: (report, { page, units, perSecond, seconds }) => {
     const again = `${COMMAND} bench rooms --units ${units} --rate ${perSecond} --seconds ${seconds}`;
-    if (page !== null) writeFileSync(page, pageOf(report, again));
+    if (page !== null) writeFileSync(page, zonesPage(report, again));
   },
 });
 

@@ -1,5 +1,5 @@
 import { writeFileSync } from 'node:fs';
-import { FIGURES, pageOf } from '../../bench/years/page.ts';
+import { FIGURES, yearsPage } from '../../bench/years/page.ts';
 import { benchYears, type YearsReport } from '../../bench/years/run.ts';
 import { table } from '../../tools/terminal/show.ts';
 import { HTML_OUT, SMALL_LOAD, whole } from './flags.ts';
@@ -16,7 +16,7 @@ export const years = preset({
   run: benchYears,
   describe,
   after: (report, { page }) => {
-    if (page !== null) writeFileSync(page, pageOf(report));
+    if (page !== null) writeFileSync(page, yearsPage(report));
   },
 });
 

@@ -1,7 +1,7 @@
 import { beforeEach, expect, onTestFinished, test, vi } from 'vitest';
 import { frame } from '../../client/connection/frames.ts';
 import { http2Server } from '../../client/testing/bad-servers.ts';
-import type { Progress } from '../../tools/terminal/progress.ts';
+import type { ProgressLine } from '../../tools/terminal/progress.ts';
 import { auditChunks, withRestarts } from './audit-chunks.ts';
 
 /** Fires the timer by which the command waits for a piece. */
@@ -38,7 +38,7 @@ async function serverOf(...paths: string[]): Promise<{ address: string; calls: n
 function pathsFrom(servers: readonly { address: string }[], waitMs: number): Promise<string[]> {
   const addresses = servers.map(({ address }) => address).join();
   const pieces = auditChunks({ servers: addresses, wait: { ms: waitMs, isGiven: true } });
-  return withRestarts({ note: () => {} } as unknown as Progress, () =>
+  return withRestarts({ note: () => {} } as unknown as ProgressLine, () =>
     Array.fromAsync(
       pieces(new AbortController().signal, (calls, address, signal) =>
         calls.backup(address, { clusterId: '', fromEpoch: 0 }, signal),

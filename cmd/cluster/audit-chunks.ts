@@ -4,10 +4,10 @@ import type { BundlePart } from '../../ledger/audit/bundle/request.ts';
 import { AuditCalls, withRedirects } from '../../server/audit/calls.ts';
 import { CallError, UserCalls } from '../../tools/cluster/user-calls.ts';
 import { FailedError } from '../../tools/terminal/exit.ts';
-import type { Progress } from '../../tools/terminal/progress.ts';
+import type { ProgressLine } from '../../tools/terminal/progress.ts';
 import { addressesOf } from './addresses.ts';
 import { type ConnectionFlags, withClient } from './connect.ts';
-import { credentialsOf } from './credentials.ts';
+import { clientCredentials } from './credentials.ts';
 import { withOutage } from './outage.ts';
 import { withProbe } from './probe.ts';
 
@@ -44,7 +44,7 @@ async function* streamChunks(
   open: Open,
 ): AsyncGenerator<BundlePart> {
   const addresses = addressesOf(flags);
-  const credentials = credentialsOf(flags);
+  const credentials = clientCredentials(flags);
   // Probe with the ordinary client, which fails at once and with a hint on an untrusted server, the
   // wrong cluster or rejected credentials.
   if (credentials.tls !== undefined || credentials.clusterId !== undefined) {
@@ -96,7 +96,7 @@ async function* streamChunks(
  * Runs `work`, which consumes `auditChunks`, and restarts it if the server fails midstream, for up
  * to 3 attempts. It cannot resume, because another server's chunks don't continue the first's.
  */
-export async function withRestarts<T>(progress: Progress, work: () => Promise<T>): Promise<T> {
+export async function withRestarts<T>(progress: ProgressLine, work: () => Promise<T>): Promise<T> {
   for (let attempts = 1; ; attempts += 1) {
     try {
       return await work();

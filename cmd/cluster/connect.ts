@@ -2,7 +2,7 @@ import { type Command, Option } from 'commander';
 import { EvenkeelClient } from '../../client/index.ts';
 import { MisuseError } from '../../tools/terminal/exit.ts';
 import { addressesOf } from './addresses.ts';
-import { credentialsOf, withCredentials } from './credentials.ts';
+import { clientCredentials, withCredentials } from './credentials.ts';
 import { withHint } from './hints.ts';
 import { withOutage } from './outage.ts';
 import { type RetryWait, withProbe } from './probe.ts';
@@ -58,7 +58,7 @@ export async function withClient<T>(
   const addresses = addressesOf(flags);
   const client = new EvenkeelClient({
     addresses,
-    ...credentialsOf(flags),
+    ...clientCredentials(flags),
     retryWindowMs: flags.wait.ms,
   });
   try {

@@ -29,7 +29,7 @@ export function withCredentials(command: Command): Command {
  * Builds the client's credentials from the flags, falling back to the file that EVENKEEL_CLIENT
  * names. Any TLS or token setting turns TLS on. Throws `MisuseError` for unusable files.
  */
-export function credentialsOf(
+export function clientCredentials(
   flags: CredentialFlags,
   { EVENKEEL_CLIENT: path = '' }: Readonly<Record<string, string | undefined>> = process.env,
 ): UserCredentials {

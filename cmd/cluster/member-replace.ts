@@ -5,7 +5,7 @@ import type { EvenkeelClient } from '../../client/index.ts';
 import type { ServerConfig } from '../../server/system/config/config.ts';
 import { topologiesOf } from '../../tools/health/topology-result.ts';
 import { FailedError } from '../../tools/terminal/exit.ts';
-import { Progress } from '../../tools/terminal/progress.ts';
+import { ProgressLine } from '../../tools/terminal/progress.ts';
 import { printOut } from '../../tools/terminal/show.ts';
 import { addressesOf } from './addresses.ts';
 import {
@@ -90,7 +90,7 @@ async function replace(
 ): Promise<number> {
   const { replaceServer } = await import('../../tools/init/replace/replace.ts');
   if (config.tls?.plaintext === 'all') await checkAllKnowCertNames(client, flags);
-  const progress = new Progress({ plain: flags.start !== undefined });
+  const progress = new ProgressLine({ plain: flags.start !== undefined });
   try {
     const id = await replaceServer({
       client,

@@ -2,7 +2,7 @@ import { ClientError, EvenkeelClient, type Topology } from '../../client/index.t
 import { type TopologyResult, topologiesOf } from '../../tools/health/topology-result.ts';
 import { FailedError } from '../../tools/terminal/exit.ts';
 import { addressesOf } from './addresses.ts';
-import { credentialsOf } from './credentials.ts';
+import { clientCredentials } from './credentials.ts';
 import { withHint } from './hints.ts';
 import { OUTAGE_HINT, withProbe } from './probe.ts';
 import type { ServersFlags } from './servers-flags.ts';
@@ -67,7 +67,7 @@ export async function queryServer(
 ): Promise<TopologyResult> {
   const client = new EvenkeelClient({
     addresses: [address],
-    ...credentialsOf(flags),
+    ...clientCredentials(flags),
     retryWindowMs: TIMEOUT_MS,
   });
   try {

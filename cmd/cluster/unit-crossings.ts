@@ -23,7 +23,7 @@ export async function printCrossings(flags: CrossingFlags): Promise<void> {
   const query = crossingQueryOf(flags);
   await withClient(flags, async (client) => {
     const topology = await client.topology();
-    const { crossings, more, silent } = await list(client, unitsOf(flags, topology), query);
+    const { crossings, more, silent } = await list(client, chosenUnits(flags, topology), query);
     if (flags.json) for (const crossing of crossings) console.log(crossingJson(crossing));
     else if (crossings.length > 0 || silent.length === 0)
       console.log(crossingTable(topology.ledgers, crossings));
@@ -42,7 +42,7 @@ export function crossingQueryOf({ olderThan, limit }: Pick<CrossingFlags, 'older
   return { minAgeMs, limit: parseWhole('--limit', limit, CROSSINGS_MAX, 1) };
 }
 
-export function unitsOf(
+export function chosenUnits(
   { unit }: Pick<CrossingFlags, 'unit'>,
   { units }: Pick<Topology, 'units'>,
 ): number[] {

@@ -12,7 +12,7 @@ import type { ServersFlags } from './servers-flags.ts';
 const SAMPLE_MS = 1_000;
 
 /** One unit's row in `unit list`, merged from the responses of all servers. */
-export interface UnitRow extends UnitServers {
+export interface UnitListRow extends UnitServers {
   readonly id: number;
   /** The unit's leader, or null if none is known. */
   readonly leader: { readonly serverId: number; readonly zone: string } | null;
@@ -66,7 +66,7 @@ export function unitRows(
   before: readonly Topology[],
   now: readonly Topology[],
   elapsedMs: number,
-): UnitRow[] {
+): UnitListRow[] {
   return unitPlacements(now).map((placement) => {
     const { id, latest, holders } = placement;
     const replicas = replicasOf(now, id);
@@ -100,7 +100,7 @@ export function unitRows(
   });
 }
 
-export function unitTable(units: readonly UnitRow[]): string {
+export function unitTable(units: readonly UnitListRow[]): string {
   const anyPlaced = units.some(({ serverIds }) => serverIds !== null);
   const rows = units.map((unit) => [
     `${unit.id}`,
@@ -125,7 +125,7 @@ export function unitTable(units: readonly UnitRow[]): string {
   return table([header, ...rows]);
 }
 
-function placementText({ serverIds, zones, movingTo }: UnitRow): string {
+function placementText({ serverIds, zones, movingTo }: UnitListRow): string {
   const moving = movingTo === null ? '' : `, moving to ${movingTo.join(' ')}`;
   const limit = zones.length === 0 ? '' : `, limited to ${zones.join(',')}`;
   return `${serverIds?.join(' ') ?? 'all'}${moving}${limit}`;

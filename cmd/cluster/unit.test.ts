@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import type { OpenCrossing, Topology, TopologyUnit } from '../../client/index.ts';
 import { MisuseError } from '../../tools/terminal/exit.ts';
-import { crossingJson, crossingQueryOf, crossingTable, unitsOf } from './unit-crossings.ts';
+import { chosenUnits, crossingJson, crossingQueryOf, crossingTable } from './unit-crossings.ts';
 import { unitRows, unitTable } from './unit-list.ts';
 
 const SERVERS = ['hz1', 'hz2', 'sh1'].map((zone, i) => ({
@@ -117,9 +117,9 @@ age     from  to  step              amount        transfer  debit account  credi
       limit: 20,
     });
     const units = [{ id: 1 }, { id: 2 }] as TopologyUnit[];
-    expect(unitsOf({}, { units })).toEqual([1, 2]);
-    expect(unitsOf({ unit: '2' }, { units })).toEqual([2]);
-    expect(() => unitsOf({ unit: '3' }, { units })).toThrow(
+    expect(chosenUnits({}, { units })).toEqual([1, 2]);
+    expect(chosenUnits({ unit: '2' }, { units })).toEqual([2]);
+    expect(() => chosenUnits({ unit: '3' }, { units })).toThrow(
       '--unit takes a whole number from 1 to 2',
     );
   });

@@ -7,9 +7,9 @@ import {
   unitPlacements,
 } from '../../tools/cluster/unit-placements.ts';
 import { FailedError } from '../../tools/terminal/exit.ts';
-import { Progress } from '../../tools/terminal/progress.ts';
+import { ProgressLine } from '../../tools/terminal/progress.ts';
 import { type ChangeFlags, timeoutMs } from './change.ts';
-import { credentialsOf } from './credentials.ts';
+import { clientCredentials } from './credentials.ts';
 
 const POLL_MS = 200;
 /**
@@ -39,11 +39,15 @@ export async function watchCluster(
   left: (state: PollState) => string,
 ): Promise<PollState | null> {
   if (flags.background === true) return null;
-  const progress = new Progress();
+  const progress = new ProgressLine();
   const untilMs = performance.now() + timeoutMs(flags);
   const clients = new Map<string, EvenkeelClient>();
   const query = (address: string) => {
-    const options = { addresses: [address], ...credentialsOf(flags), retryWindowMs: TIMEOUT_MS };
+    const options = {
+      addresses: [address],
+      ...clientCredentials(flags),
+      retryWindowMs: TIMEOUT_MS,
+    };
     if (!clients.has(address)) clients.set(address, new EvenkeelClient(options));
     return clients.get(address)!.topology();
   };

@@ -2,7 +2,7 @@ import type { Topology } from '../../client/index.ts';
 import { preferredLeader } from '../../server/core/topology.ts';
 import { type PollState, unitsLeft } from './watch-cluster.ts';
 
-export function serversIn({ servers }: Topology, zone: string): number[] {
+export function zoneServers({ servers }: Topology, zone: string): number[] {
   return servers.filter((server) => server.zone === zone).map(({ id }) => id);
 }
 
@@ -10,7 +10,7 @@ export function unitsLedIn(
   { registry, units }: Pick<PollState, 'registry' | 'units'>,
   zone: string,
 ) {
-  const there = serversIn(registry, zone);
+  const there = zoneServers(registry, zone);
   return units.filter(({ latest }) => there.includes(latest?.leaderServerId ?? 0)).length;
 }
 
@@ -21,11 +21,11 @@ export function unitsLedIn(
  */
 export function leadersDueIn({ registry, units }: PollState, zone: string): number {
   const placed = units.filter(({ isPlaced }) => isPlaced);
-  const there = serversIn(registry, zone);
+  const there = zoneServers(registry, zone);
   if (placed.length > 0)
     return placed.filter(({ id }) => there.includes(preferredOf(registry, id))).length;
   const open = registry.zones.filter(
-    ({ name, drained }) => !drained && serversIn(registry, name).length > 0,
+    ({ name, drained }) => !drained && zoneServers(registry, name).length > 0,
   );
   const total = open.reduce((sum, { leaderWeight }) => sum + leaderWeight, 0);
   const weight = open.find(({ name }) => name === zone)?.leaderWeight ?? 0;

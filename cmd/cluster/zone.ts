@@ -12,7 +12,7 @@ import { type ConnectionFlags, withClient, withConnection, withServers } from '.
 import { getViews } from './query-servers.ts';
 import type { ServersFlags } from './servers-flags.ts';
 import { watchCluster } from './watch-cluster.ts';
-import { handOversLeft, leadersDueIn, serversIn, unitsLedIn } from './zone-leaders.ts';
+import { handOversLeft, leadersDueIn, unitsLedIn, zoneServers } from './zone-leaders.ts';
 
 const TIMEOUT_SECONDS = '600';
 const MOVED = 'the leaders have moved';
@@ -98,7 +98,7 @@ async function drain(client: EvenkeelClient, zone: string, flags: ChangeFlags): 
   await watchCluster(client, flags, `leaders leave ${zone}`, (state) => {
     const { units, registry } = state;
     const here = unitsLedIn(state, zone);
-    const registryHere = serversIn(registry, zone).includes(registry.registryLeaderServerId);
+    const registryHere = zoneServers(registry, zone).includes(registry.registryLeaderServerId);
     const areLed = units.every(({ latest }) => (latest?.leaderServerId ?? 0) !== 0);
     if (here === 0 && areLed && !registryHere) return '';
     return `${here} of ${units.length} units${registryHere ? ', and the registry,' : ''} are led there`;
@@ -124,7 +124,7 @@ async function printZones(flags: ServersFlags & ListFlags): Promise<void> {
   const views = await getViews(flags);
   const state = { registry: registryViewOf(views), units: unitPlacements(views) };
   const zones = state.registry.zones.map(({ name, city, leaderWeight, drained }) => {
-    const serverIds = serversIn(state.registry, name);
+    const serverIds = zoneServers(state.registry, name);
     const held = state.units.filter(({ holders }) => holders.some((id) => serverIds.includes(id)));
     const units = { holds: held.length, leads: unitsLedIn(state, name) };
     return { zone: name, city, leaderWeight, drained, serverIds, ...units };

@@ -10,7 +10,7 @@ import { colouredVerdicts } from '../../tools/terminal/colour.ts';
 import { EXIT_FAILED, FailedError, MisuseError } from '../../tools/terminal/exit.ts';
 import { printing, printLine } from '../../tools/terminal/output.ts';
 import { formatId, parseLedger } from '../../tools/terminal/parse.ts';
-import { Progress } from '../../tools/terminal/progress.ts';
+import { ProgressLine } from '../../tools/terminal/progress.ts';
 import { timeText } from '../../tools/terminal/time.ts';
 import { withClient } from '../cluster/connect.ts';
 import {
@@ -30,7 +30,7 @@ interface Scope {
   readonly ends: DayEnds;
   readonly isByTime: boolean;
   readonly isWanted: (account: bigint) => boolean;
-  readonly progress: Progress;
+  readonly progress: ProgressLine;
 }
 
 /**
@@ -46,7 +46,7 @@ export async function runCompare(files: readonly string[], flags: CompareFlags):
   checkColumns(flags);
   const isListedOnly = flags.listedOnly === true;
   // Plain progress lines, because a redrawn line would garble the findings on the same terminal.
-  const progress = new Progress({ plain: true });
+  const progress = new ProgressLine({ plain: true });
   await withClient(flags, async (client) => {
     const ledger = parseLedger(await client.ledgers(), flags.ledger);
     const tolerance = parseTolerance(flags.tolerance, ledger);

@@ -13,7 +13,7 @@ import { EXIT_FAILED } from '../../tools/terminal/exit.ts';
 import { interruptible } from '../../tools/terminal/interrupt.ts';
 import { parseWhole } from '../../tools/terminal/parse.ts';
 import { withProgress } from '../../tools/terminal/progress.ts';
-import { addPlanFlags, commandOf, type PlanFlags, planOf, UnfitError } from './plan-flags.ts';
+import { addPlanFlags, commandOf, drillPlan, type PlanFlags, UnfitError } from './plan-flags.ts';
 import { type UserCluster, userClusterOf } from './user-cluster.ts';
 
 interface Flags extends PlanFlags {
@@ -81,10 +81,10 @@ function builtInPlan(drill: Drill, flags: PlanFlags): RunPlan {
     weights: drill.weights,
   };
   // The older release has no spare units, and only a small cluster that has some can grow by one.
-  const older = hasOlderRelease(planOf(drill, {})) && { spareUnits: '0' };
+  const older = hasOlderRelease(drillPlan(drill, {})) && { spareUnits: '0' };
   const { topology, units, spareUnits } = drill;
   const growing = spareUnits && { topology, units: `${units}`, spareUnits: `${spareUnits}` };
-  return planOf(drill, { ...flags, ...rateOf(drill), ...cities, ...older, ...growing });
+  return drillPlan(drill, { ...flags, ...rateOf(drill), ...cities, ...older, ...growing });
 }
 
 /** Returns the plans of all drills that apply to the user's cluster, and why the others don't. */
@@ -92,7 +92,7 @@ export function plansFor(
   custom: UserCluster,
   flags: PlanFlags,
 ): { plans: RunPlan[]; skipped: Skipped[] } {
-  const roles = rolesOf(planOf(zoneLoss, flags, custom));
+  const roles = rolesOf(drillPlan(zoneLoss, flags, custom));
   const { zones, cities, leading } = roles;
   const plans: RunPlan[] = [];
   const skipped: Skipped[] = [];
@@ -102,7 +102,7 @@ export function plansFor(
       // fails.
       if (drill.topology === FIVE_ZONES && cities.length === 2 && !needsMajorityInOneCity(roles))
         throw new UnfitError(drill.name, 'with two cities the loss of one takes a promotion');
-      plans.push(planOf(drill, { ...flags, ...rateOf(drill) }, custom));
+      plans.push(drillPlan(drill, { ...flags, ...rateOf(drill) }, custom));
     } catch (error) {
       if (!(error instanceof UnfitError)) throw error;
       skipped.push({ drill: drill.name, why: error.why });

@@ -4,7 +4,7 @@ import { probeRate } from '../../sim/capacity/probe.ts';
 import { COSTS } from '../../sim/world/costs.ts';
 import { EXIT_FAILED, MisuseError } from '../../tools/terminal/exit.ts';
 import { parseDuration, parseShare, parseWhole } from '../../tools/terminal/parse.ts';
-import { Progress } from '../../tools/terminal/progress.ts';
+import { ProgressLine } from '../../tools/terminal/progress.ts';
 
 interface Flags {
   readonly cores?: string;
@@ -65,7 +65,7 @@ export function register(drill: Command): void {
 function run(flags: Flags): void {
   const options = optionsOf(flags);
   const p99MsMax = parseDuration('--p99', flags.p99);
-  const progress = new Progress({ plain: true });
+  const progress = new ProgressLine({ plain: true });
   const probes: RateResult[] = [];
   const probeAt = (perSecond: number): RateResult => {
     progress.step(`${perSecond.toLocaleString('en-US')} transfers/s`);

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { DRILLS } from '../../sim/drills/index.ts';
 import { boundsText } from '../../sim/report/bounds-text.ts';
 import { USUAL_ROLES } from '../../sim/testing/plan.ts';
-import { planOf } from './plan-flags.ts';
+import { drillPlan } from './plan-flags.ts';
 
 describe('the drills', () => {
   it('have unique names that need no shell quoting', () => {
@@ -25,7 +25,7 @@ describe('the drills', () => {
   });
 
   it.each(DRILLS)('$name has a bound that can fail', (drill) => {
-    const { bounds = {}, hypothesis } = planOf(drill, {});
+    const { bounds = {}, hypothesis } = drillPlan(drill, {});
     expect(bounds).toEqual(
       drill.zone === 'sh1' ? { ...drill.bounds, rtoMs: undefined } : drill.bounds,
     );

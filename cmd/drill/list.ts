@@ -4,7 +4,7 @@ import { DRILLS } from '../../sim/drills/index.ts';
 import { boundsText } from '../../sim/report/bounds-text.ts';
 import { toJson } from '../../tools/terminal/show.ts';
 import { asList, type ListFlags } from '../options/list.ts';
-import { planOf } from './plan-flags.ts';
+import { drillPlan } from './plan-flags.ts';
 
 export function register(drill: Command): void {
   asList(drill.command('list'))
@@ -18,7 +18,7 @@ export function register(drill: Command): void {
 /** Returns every built-in drill with its hypothesis, bounds and faults on its default topology. */
 function described() {
   return DRILLS.map((drill) => {
-    const plan = planOf(drill, {});
+    const plan = drillPlan(drill, {});
     return { ...drill, ...criteriaFor(drill, plan), faults: plan.faults };
   });
 }

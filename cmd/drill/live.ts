@@ -8,7 +8,7 @@ import { criteriaOf } from '../../sim/report/report.ts';
 import { MisuseError } from '../../tools/terminal/exit.ts';
 import { interruptible } from '../../tools/terminal/interrupt.ts';
 import { SERVER_COMMAND } from '../servers/server-command.ts';
-import { addPlanFlags, commandOf, drillOf, type PlanFlags, planOf } from './plan-flags.ts';
+import { addPlanFlags, commandOf, drillOf, drillPlan, type PlanFlags } from './plan-flags.ts';
 import { isPlanFile, planOfFile } from './plan-source.ts';
 import { addOutputFlags, type OutputFlags, runAndReport } from './run.ts';
 import { userClusterOf } from './user-cluster.ts';
@@ -68,6 +68,6 @@ async function planOfDrill(name: string, flags: Flags): Promise<[RunPlan, string
   if (drill.notLive !== null)
     throw new MisuseError(`${name} can't be run on real processes: ${drill.notLive}`);
   const rate = flags.rate ?? String(Math.min(RATE_MAX, drill.load.perSecond));
-  const plan = planOf(drill, { ...flags, rate }, custom);
+  const plan = drillPlan(drill, { ...flags, rate }, custom);
   return [plan, commandOf(plan, flags, 'live')];
 }

@@ -2,11 +2,11 @@ import { describe, expect, it } from 'vitest';
 import { zoneLoss } from '../../sim/drills/zone-loss.ts';
 import { USUAL_ROLES } from '../../sim/testing/plan.ts';
 import { MisuseError } from '../../tools/terminal/exit.ts';
-import { commandOf, drillOf, planOf } from './plan-flags.ts';
+import { commandOf, drillOf, drillPlan } from './plan-flags.ts';
 
 describe('the plan of a drill', () => {
   it('is what its file says', () => {
-    const plan = planOf(zoneLoss, { seed: '1' });
+    const plan = drillPlan(zoneLoss, { seed: '1' });
     expect(plan).toMatchObject({ drill: 'zone-loss', seed: 1, durationMs: 60_000, units: 4 });
     expect(plan.load).toEqual(zoneLoss.load);
     expect(plan.faults).toEqual(zoneLoss.faults(60_000, USUAL_ROLES));
@@ -21,7 +21,7 @@ describe('the plan of a drill', () => {
       topology: '2-2-1',
       weights: '1:1:1',
     };
-    const plan = planOf(zoneLoss, flags);
+    const plan = drillPlan(zoneLoss, flags);
     expect(plan).toMatchObject({ seed: 7, durationMs: 9_000, topology: '2-2-1', units: 1 });
     expect(plan.load).toMatchObject({ perSecond: 500, crossings: 0 });
     expect(plan.faults[0]!.atMs).toBe(3_000);
@@ -36,7 +36,7 @@ describe('the plan of a drill', () => {
     [{ duration: '60' }, /--duration takes a time such as/],
     [{ seed: '-1' }, /--seed takes/],
   ])('refuses %o by name', (flags, message) => {
-    const make = () => planOf(zoneLoss, { seed: '1', ...flags });
+    const make = () => drillPlan(zoneLoss, { seed: '1', ...flags });
     expect(make).toThrow(MisuseError);
     expect(make).toThrow(message);
   });
@@ -49,14 +49,16 @@ describe('the plan of a drill', () => {
 });
 
 it('aims a drill at the zone that leads the one busy unit, and names spare units in its command', () => {
-  const plan = planOf(drillOf('hot-account'), { seed: '1', spareUnits: '2' });
+  const plan = drillPlan(drillOf('hot-account'), { seed: '1', spareUnits: '2' });
   expect(plan.faults).toMatchObject([{ what: { at: { zone: 'hz2' } } }]);
   expect(commandOf(plan)).toContain('--units 3 --spare-units 2 ');
-  expect(() => planOf(drillOf('rolling-upgrade'), { seed: '1', spareUnits: '2' })).toThrow(
+  expect(() => drillPlan(drillOf('rolling-upgrade'), { seed: '1', spareUnits: '2' })).toThrow(
     'older release',
   );
 });
 
 it('refuses to grow a cluster that has no spare unit', () => {
-  expect(() => planOf(drillOf('grow'), { seed: '1', units: '4' })).toThrow('needs one busy unit');
+  expect(() => drillPlan(drillOf('grow'), { seed: '1', units: '4' })).toThrow(
+    'needs one busy unit',
+  );
 });

@@ -69,7 +69,11 @@ export function drillOf(name: string, custom: UserCluster | null = null): Drill 
  * Builds a drill's plan, with the overrides from the flags, on the user's cluster if one is given.
  * Throws `UnfitError` if the drill doesn't apply to that cluster.
  */
-export function planOf(drill: Drill, flags: PlanFlags, custom: UserCluster | null = null): RunPlan {
+export function drillPlan(
+  drill: Drill,
+  flags: PlanFlags,
+  custom: UserCluster | null = null,
+): RunPlan {
   const durationMs =
     flags.duration === undefined ? drill.durationMs : parseDuration('--duration', flags.duration);
   const { arbiter, ...spec } = specOf(drill, flags, custom);

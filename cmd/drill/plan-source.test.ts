@@ -5,7 +5,7 @@ import { afterAll, describe, expect, it } from 'vitest';
 import { serverCrash } from '../../sim/drills/server-crash.ts';
 import { criteriaOf } from '../../sim/report/report.ts';
 import { MisuseError } from '../../tools/terminal/exit.ts';
-import { planOf } from './plan-flags.ts';
+import { drillPlan } from './plan-flags.ts';
 import { planFrom } from './plan-source.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'evenkeel-plans-'));
@@ -17,7 +17,7 @@ function fileOf(plan: unknown): string {
   return file;
 }
 
-const PLAN = planOf(serverCrash, { seed: '3' });
+const PLAN = drillPlan(serverCrash, { seed: '3' });
 
 describe('where a plan comes from', () => {
   it('is a file that holds it', () => {

@@ -9,7 +9,7 @@ import { saveRun } from '../../sim/report/saved.ts';
 import { expectSameMetrics } from '../../sim/report/testing/same-metrics.ts';
 import { runPlan } from '../../sim/run/run-plan.ts';
 import { MisuseError } from '../../tools/terminal/exit.ts';
-import { planOf } from './plan-flags.ts';
+import { drillPlan } from './plan-flags.ts';
 import { register } from './report.ts';
 
 describe('drill report', () => {
@@ -37,7 +37,7 @@ describe('drill report', () => {
   };
 
   it('turns a saved run into a page with the metrics of its JSON line', () => {
-    const whole = planOf(serverCrash, { seed: '3', rate: '200', duration: '2s', units: '2' });
+    const whole = drillPlan(serverCrash, { seed: '3', rate: '200', duration: '2s', units: '2' });
     const plan = { ...whole, load: { ...whole.load, accounts: 200 } };
     const record = criteriaOf(plan, 'drill run server-crash');
     const file = fileWith('run.json', saveRun(runPlan(plan), record));

@@ -1,7 +1,7 @@
 import { writeFileSync } from 'node:fs';
 import type { Command } from 'commander';
 import { jsonLine } from '../../sim/report/json.ts';
-import { pageOf } from '../../sim/report/page/page.ts';
+import { runPage } from '../../sim/report/page/page.ts';
 import { type RunReport, reportOf } from '../../sim/report/report.ts';
 import { loadRun, SavedRunError } from '../../sim/report/saved.ts';
 import { reportText } from '../../sim/report/terminal.ts';
@@ -34,7 +34,7 @@ function report(files: readonly string[], { json, output }: Flags): void {
     if (files.includes(page))
       throw new MisuseError(`${page} is a record itself: name another page`);
     const result = reportFrom(file);
-    writeFileSync(page, pageOf(result));
+    writeFileSync(page, runPage(result));
     console.log(json ? jsonLine(result) : `${colouredVerdicts(reportText(result))}\npage: ${page}`);
     if (result.verdict !== 'pass') process.exitCode = EXIT_FAILED;
   });

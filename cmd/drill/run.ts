@@ -3,7 +3,7 @@ import type { Command } from 'commander';
 import { COMMAND } from '../../package/command.ts';
 import type { RunPlan } from '../../sim/plan/plan.ts';
 import { jsonLine } from '../../sim/report/json.ts';
-import { pageOf } from '../../sim/report/page/page.ts';
+import { runPage } from '../../sim/report/page/page.ts';
 import { criteriaOf, type RunCriteria, reportOf } from '../../sim/report/report.ts';
 import { saveRun } from '../../sim/report/saved.ts';
 import { reportText } from '../../sim/report/terminal.ts';
@@ -11,9 +11,9 @@ import type { RunRecord } from '../../sim/run/record.ts';
 import { colouredVerdicts } from '../../tools/terminal/colour.ts';
 import { EXIT_FAILED, MisuseError, misuseOnError } from '../../tools/terminal/exit.ts';
 import { interruptible } from '../../tools/terminal/interrupt.ts';
-import { type Progress, withProgress } from '../../tools/terminal/progress.ts';
+import { type ProgressLine, withProgress } from '../../tools/terminal/progress.ts';
 import { checkWritable } from './files.ts';
-import { addPlanFlags, commandOf, drillOf, type PlanFlags, planOf } from './plan-flags.ts';
+import { addPlanFlags, commandOf, drillOf, drillPlan, type PlanFlags } from './plan-flags.ts';
 import { isPlanFile, planOfFile } from './plan-source.ts';
 import { simulate } from './simulate.ts';
 import { userClusterOf } from './user-cluster.ts';
@@ -65,7 +65,7 @@ async function run(name: string, flags: Flags, signal: AbortSignal): Promise<voi
 /** Returns the plan of the named drill, and the command line that repeats it. */
 async function planOfDrill(name: string, flags: Flags): Promise<[RunPlan, string]> {
   const custom = await userClusterOf(flags);
-  const plan = planOf(drillOf(name, custom), flags, custom);
+  const plan = drillPlan(drillOf(name, custom), flags, custom);
   return [plan, commandOf(plan, flags)];
 }
 
@@ -86,14 +86,14 @@ export function simulateAndReport(
 export async function runAndReport(
   criteria: RunCriteria,
   flags: OutputFlags,
-  run: (progress: Progress) => Promise<RunRecord>,
+  run: (progress: ProgressLine) => Promise<RunRecord>,
 ): Promise<void> {
   checkWritable('--report', flags.report);
   checkWritable('--record', flags.record);
   const record = await withProgress(run);
   if (flags.record !== undefined) writeFileSync(flags.record, saveRun(record, criteria));
   const report = reportOf(record, criteria);
-  if (flags.report !== undefined) writeFileSync(flags.report, pageOf(report));
+  if (flags.report !== undefined) writeFileSync(flags.report, runPage(report));
   console.log(flags.json ? jsonLine(report) : colouredVerdicts(reportText(report)));
   if (report.verdict !== 'pass') process.exitCode = EXIT_FAILED;
 }

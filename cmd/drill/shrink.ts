@@ -7,7 +7,7 @@ import { shrink } from '../../sim/plan/shrink.ts';
 import { criteriaOf, reportOf } from '../../sim/report/report.ts';
 import { FailedError } from '../../tools/terminal/exit.ts';
 import { interruptible } from '../../tools/terminal/interrupt.ts';
-import { type Progress, withProgress } from '../../tools/terminal/progress.ts';
+import { type ProgressLine, withProgress } from '../../tools/terminal/progress.ts';
 import { planFrom } from './plan-source.ts';
 import { simulate } from './simulate.ts';
 
@@ -41,7 +41,7 @@ async function shrinkPlan(source: string, flags: Flags, signal: AbortSignal): Pr
 async function search(
   failing: RunPlan,
   check: string,
-  progress: Progress,
+  progress: ProgressLine,
   signal: AbortSignal,
 ): Promise<RunPlan> {
   const found = shrink(failing);
@@ -61,7 +61,7 @@ async function search(
  */
 async function failedChecks(
   plan: RunPlan,
-  progress: Progress,
+  progress: ProgressLine,
   signal: AbortSignal,
 ): Promise<string[]> {
   const record = await simulate(plan, progress, signal);

@@ -2,7 +2,7 @@ import { setImmediate as turn } from 'node:timers/promises';
 import type { RunPlan } from '../../sim/plan/plan.ts';
 import type { RunRecord } from '../../sim/run/record.ts';
 import { stepPlan } from '../../sim/run/run-plan.ts';
-import type { Progress } from '../../tools/terminal/progress.ts';
+import type { ProgressLine } from '../../tools/terminal/progress.ts';
 
 /**
  * Simulates a plan in this process, and shows progress. `signal` is checked about once per
@@ -10,7 +10,7 @@ import type { Progress } from '../../tools/terminal/progress.ts';
  */
 export async function simulate(
   plan: RunPlan,
-  progress: Progress,
+  progress: ProgressLine,
   signal: AbortSignal,
 ): Promise<RunRecord> {
   const startMs = performance.now();

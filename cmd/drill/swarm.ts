@@ -10,7 +10,7 @@ import { hasFailed, summaryOf, summaryText } from '../../tools/swarm/summary.ts'
 import { EXIT_FAILED } from '../../tools/terminal/exit.ts';
 import { interruptible } from '../../tools/terminal/interrupt.ts';
 import { parseWhole } from '../../tools/terminal/parse.ts';
-import { type Progress, withProgress } from '../../tools/terminal/progress.ts';
+import { type ProgressLine, withProgress } from '../../tools/terminal/progress.ts';
 
 interface Flags extends Partial<Readonly<Record<SwarmMode, true>>> {
   readonly seeds: string;
@@ -88,7 +88,7 @@ function* plansOf(from: number, seeds: number, flags: Flags): Generator<RunPlan>
 }
 
 /** Saves a failed plan to a file, and prints the failure and the command that replays it. */
-function reportFailure({ plan, failed }: PlanResult, folder: string, progress: Progress): void {
+function reportFailure({ plan, failed }: PlanResult, folder: string, progress: ProgressLine): void {
   mkdirSync(folder, { recursive: true });
   const file = join(folder, `swarm-${plan.seed}.json`);
   writeFileSync(file, `${JSON.stringify(plan, null, 2)}\n`);

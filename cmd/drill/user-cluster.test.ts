@@ -6,7 +6,7 @@ import { afterAll, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { whyNotLive } from '../../live/drill/supported.ts';
 import type { RunPlan } from '../../sim/plan/plan.ts';
 import { jsonOf } from '../../sim/report/json.ts';
-import { pageOf } from '../../sim/report/page/page.ts';
+import { runPage } from '../../sim/report/page/page.ts';
 import { criteriaOf, type RunReport, reportOf } from '../../sim/report/report.ts';
 import { loadRun, saveRun } from '../../sim/report/saved.ts';
 import { reportText } from '../../sim/report/terminal.ts';
@@ -14,7 +14,7 @@ import { runPlan } from '../../sim/run/run-plan.ts';
 import { DEFAULT_TIMEOUTS } from '../../sim/world/topologies.ts';
 import { configsOf } from '../../tools/init/configs.ts';
 import { plansFor } from './all.ts';
-import { commandOf, drillOf, type PlanFlags, planOf } from './plan-flags.ts';
+import { commandOf, drillOf, drillPlan, type PlanFlags } from './plan-flags.ts';
 import { planFrom } from './plan-source.ts';
 import { register } from './run.ts';
 import { type UserCluster, userClusterOf } from './user-cluster.ts';
@@ -46,7 +46,7 @@ const SHORT = { duration: '4s', rate: '50' };
 async function plan(name: string, config: string, more: PlanFlags = {}): Promise<RunPlan> {
   const flags = { ...SHORT, config, ...more };
   const own = await userClusterOf(flags);
-  return planOf(drillOf(name, own), flags, own);
+  return drillPlan(drillOf(name, own), flags, own);
 }
 
 function run(whole: RunPlan): RunReport {
@@ -71,10 +71,10 @@ describe.each([
     expect(failed(report)).toEqual([]);
     expect(report.metrics.rtoMs).toBeGreaterThan(250);
     const hasFourBusyUnits = [REGION, CITIES, FIVE].includes(config);
-    for (const text of [pageOf(report), reportText(report)])
+    for (const text of [runPage(report), reportText(report)])
       expect(text.includes('Availability had no bound.')).toBe(hasFourBusyUnits);
     expect(report.hypothesis).toContain(`When ${leading} stops`);
-    expect(pageOf(report) + reportText(report)).not.toMatch(/\b(hz|sh)\d?\b/);
+    expect(runPage(report) + reportText(report)).not.toMatch(/\b(hz|sh)\d?\b/);
   });
 
   it('gets a plan or a reason for every drill', async () => {
@@ -107,14 +107,16 @@ it('keeps a placement that operators have made, and aims at its leaders', async 
     units: 2,
     topology: { ...topology, layout: { keepers: [], placements } },
   };
-  const report = run(planOf(drillOf('zone-loss'), SHORT, own));
+  const report = run(drillPlan(drillOf('zone-loss'), SHORT, own));
   expect(failed(report)).toEqual([]);
   expect(report.record.faults.at(-1)).toMatchObject({
     text: 'crash at zone par1 (server 3)',
     unitsHit: [1, 2],
   });
   expect(whyNotLive(report.record.plan)).toEqual([expect.stringContaining('topology.layout')]);
-  expect(planOf(drillOf('zone-loss'), { units: '1' }, own).topology).not.toHaveProperty('layout');
+  expect(drillPlan(drillOf('zone-loss'), { units: '1' }, own).topology).not.toHaveProperty(
+    'layout',
+  );
   expect(whyNotLive(await plan('zone-loss', FIVE))).toEqual([]);
 });
 
@@ -176,7 +178,7 @@ describe("a cluster that can't survive the drill", () => {
   ])('fails %s, with the advice %s', async (name, advice, config) => {
     const report = run(await plan(name, config));
     expect(failed(report).slice(-2)).toEqual(['recovery time', 'longest gap']);
-    for (const text of [reportText(report), pageOf(report), jsonOf(report).advice])
+    for (const text of [reportText(report), runPage(report), jsonOf(report).advice])
       expect(text).toMatch(advice);
   });
 
@@ -187,7 +189,7 @@ describe("a cluster that can't survive the drill", () => {
 });
 
 it.each(['10', '100'])('measures one failover at %s requests a second', (rate) => {
-  const report = run(planOf(drillOf('leader-pause'), { rate, duration: '6s' }));
+  const report = run(drillPlan(drillOf('leader-pause'), { rate, duration: '6s' }));
   expect(failed(report)).toEqual([]);
   expect(report.metrics.rtoMs).toBeGreaterThan(300);
   expect(report.metrics.rtoMs).toBeLessThan(600);
@@ -226,7 +228,7 @@ describe('a custom plan', () => {
     const { bounds: _, ...unbounded } = await plan('city-loss', ONE_UNIT);
     const report = run(unbounded);
     const said = /books were safe\. Availability was not judged.* outage lasted [23]\.?\d* s/;
-    for (const text of [reportText(report), pageOf(report)]) {
+    for (const text of [reportText(report), runPage(report)]) {
       expect(text).toMatch(said);
       expect(text).not.toMatch(/PASS|verdict ok/);
     }

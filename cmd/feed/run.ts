@@ -1,8 +1,13 @@
-import { Feed, type FeedNotice, type FeedOptions, type FeedStatus } from '../../tools/feed/feed.ts';
-import { metricsOf } from '../../tools/feed/metrics.ts';
+import {
+  CdcFeed,
+  type FeedNotice,
+  type FeedOptions,
+  type FeedStatus,
+} from '../../tools/feed/feed.ts';
+import { feedMetrics } from '../../tools/feed/metrics.ts';
 import { ProgressReporter, type ReportProgress } from '../../tools/feed/progress-reporter.ts';
 import { interruptible } from '../../tools/terminal/interrupt.ts';
-import { Progress } from '../../tools/terminal/progress.ts';
+import { ProgressLine } from '../../tools/terminal/progress.ts';
 import { printOut } from '../../tools/terminal/show.ts';
 import { timeText } from '../../tools/terminal/time.ts';
 import { serveMetrics } from '../metrics-endpoint.ts';
@@ -24,10 +29,10 @@ const REPEAT_MS = 60_000;
  */
 export function runFeed(options: Omit<FeedOptions, 'onEvent'>, display: Display): Promise<void> {
   return interruptible(async (signal) => {
-    const progress = new Progress();
+    const progress = new ProgressLine();
     const onEvent = loggerOf(progress, options.after, display);
-    const feed = await Feed.create({ ...options, onEvent }, signal);
-    const metrics = () => metricsOf(options.feedName, feed.status);
+    const feed = await CdcFeed.create({ ...options, onEvent }, signal);
+    const metrics = () => feedMetrics(options.feedName, feed.status);
     const whyNotReady = () => (feed.status.isTargetUp ? null : 'the target is not open');
     const endpoint = await serveMetrics(display.metricsListen, metrics, whyNotReady);
     const { clusterId, units } = feed.status;
@@ -67,7 +72,11 @@ export function runFeed(options: Omit<FeedOptions, 'onEvent'>, display: Display)
   });
 }
 
-function loggerOf(progress: Progress, from: bigint, display: Display): (event: FeedNotice) => void {
+function loggerOf(
+  progress: ProgressLine,
+  from: bigint,
+  display: Display,
+): (event: FeedNotice) => void {
   const loggedMs = new Map<string, number>();
   let wasOpen = false;
   return (event) => {

@@ -7,7 +7,7 @@ import {
   CERTS_FOLDER,
   CLIENT_FILE,
   CONFIG_FILE,
-  serversIn,
+  serverFolders,
   writeClusterFiles,
 } from '../../tools/init/cluster-files.ts';
 import { configsOf, isIssued, type LayoutFlags, SECRET_FILE } from '../../tools/init/configs.ts';
@@ -113,7 +113,7 @@ async function prompted(given: GivenFlags, hasUnits: boolean): Promise<Flags> {
 function init(folder: string, flags: Flags): void {
   const clusterId = newClusterId();
   const configs = configsOf(clusterId, flags);
-  const servers = serversIn(folder, configs);
+  const servers = serverFolders(folder, configs);
   const unit = systemdUnitFor(flags.configDir, flags.dataDir);
   // Check again: the prompts may have taken long, and an overwritten secret cannot be recovered.
   checkEmpty(folder);

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { endOf, endsNear, minutesWarning, parseEnd } from './block-end.ts';
+import { blockEndOf, endsNear, minutesWarning, parseEnd } from './block-end.ts';
 
 const NOW_MS = Date.parse('2027-01-30T12:00:00.250Z');
 const NOW_NS = BigInt(NOW_MS) * 1_000_000n;
@@ -14,7 +14,7 @@ it('a block until a day lasts through that day, and a retry knows its own block'
 
 it('takes a duration in days, or no end', () => {
   expect(parseEnd({ for: '180d' }, NOW_MS).timeout).toBe(15_552_000);
-  expect(endOf({ timestamp: NOW_NS, ...parseEnd({}, NOW_MS) })).toBeNull();
+  expect(blockEndOf({ timestamp: NOW_NS, ...parseEnd({}, NOW_MS) })).toBeNull();
 });
 
 it.each([

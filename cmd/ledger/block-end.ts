@@ -73,7 +73,7 @@ export function minutesWarning({ for: duration }: EndFlags, end: bigint | null):
 }
 
 /** Returns when an account block (freeze) expires, in nanoseconds since 1970, or null for never. */
-export function endOf({
+export function blockEndOf({
   timestamp,
   timeout,
 }: Pick<Transfer, 'timestamp' | 'timeout'>): bigint | null {
@@ -85,7 +85,7 @@ export function endOf({
  * earlier attempt with the same `--until` may have created it.
  */
 export function endsNear(block: Pick<Transfer, 'timestamp' | 'timeout'>, untilNs: bigint): boolean {
-  const end = endOf(block);
+  const end = blockEndOf(block);
   return end !== null && end > untilNs - TOLERANCE_NS && end < untilNs + TOLERANCE_NS;
 }
 

@@ -28,7 +28,7 @@ import {
   parseAccount,
   withNameLedger,
 } from './account-arg.ts';
-import { type EndFlags, endOf, endsNear, minutesWarning, parseEnd } from './block-end.ts';
+import { blockEndOf, type EndFlags, endsNear, minutesWarning, parseEnd } from './block-end.ts';
 import { blockedText, isBlocked } from './block-text.ts';
 import { noAccount, refusalOf } from './refusal.ts';
 import { sendTransfer } from './transfer.ts';
@@ -108,7 +108,9 @@ async function add(text: string, flags: AddFlags): Promise<void> {
         result = await sendTransfer(client, order, false);
       }
     }
-    const end = result.ok ? endOf({ timestamp: result.timestamp, timeout: order.timeout! }) : null;
+    const end = result.ok
+      ? blockEndOf({ timestamp: result.timestamp, timeout: order.timeout! })
+      : null;
     const until = end === null ? 'until it is lifted' : `until ${timeText(end)}`;
     const line = `block ${formatId(blockId)}: ${result.status}, ${stoppedText(order, ledgers)} of account ${formatId(accountId)} ${until}`;
     report(order, result, line, { sides, ...(ofAmount && { amount }), endTimestamp: end }, flags);
@@ -149,7 +151,7 @@ async function list(text: string, flags: ConnectionFlags & NameFlags): Promise<v
       ? client.statement(accountId, { blocks: true, notes: true })
       : [];
     for await (const one of found) {
-      const [sides, end] = [blockedSidesOf(one.flags)!, endOf(one)];
+      const [sides, end] = [blockedSidesOf(one.flags)!, blockEndOf(one)];
       if (flags.json) console.log(toJson({ ...one, sides, endTimestamp: end }));
       const { reference = '', text: reason = '', erased, archived } = one.note ?? {};
       const times = [timeText(one.timestamp), end === null ? 'no end' : timeText(end)];

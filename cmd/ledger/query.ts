@@ -9,7 +9,7 @@ import type {
 } from '../../client/index.ts';
 import { ArchivedError } from '../../client/index.ts';
 import { rereadConsistent } from '../../tools/statements/consistent-accounts.ts';
-import { withNotes } from '../../tools/statements/noted-rows.ts';
+import { notedRows } from '../../tools/statements/noted-rows.ts';
 import { MisuseError } from '../../tools/terminal/exit.ts';
 import { noteLine } from '../../tools/terminal/note.ts';
 import { printing, printLine, printTable } from '../../tools/terminal/output.ts';
@@ -18,9 +18,9 @@ import { amountText, toJson } from '../../tools/terminal/show.ts';
 import { parseTimestamp, timeText } from '../../tools/terminal/time.ts';
 import { type ConnectionFlags, withClient, withConnection } from '../cluster/connect.ts';
 import { asList } from '../options/list.ts';
-import { noteOf } from '../options/note.ts';
+import { noteFromFlags } from '../options/note.ts';
 import { type FilterFlags, filterOf, overLimit, upTo, withFilter } from './filter.ts';
-import { archivedNote } from './refusal.ts';
+import { archivedText } from './refusal.ts';
 import { kindText } from './transfer-text.ts';
 
 interface AccountFlags extends ConnectionFlags, FilterFlags {
@@ -78,7 +78,7 @@ async function printTransfers(
       if (!(error instanceof ArchivedError) || (query.to ?? error.horizon + 1n) <= error.horizon)
         throw error;
       query.from = error.horizon + 1n;
-      console.error(archivedNote(error.horizon));
+      console.error(archivedText(error.horizon));
     });
   }
   // Every transfer that matches a reference has a note, so fetch the notes in the same query.
@@ -86,7 +86,7 @@ async function printTransfers(
   const rows = upTo(limit, client.queryTransfers({ ...query, limit: overLimit(limit), notes }));
   const transfers = notes
     ? rows
-    : withNotes(rows, (range, options) => client.queryTransfers({ ...query, ...range }, options));
+    : notedRows(rows, (range, options) => client.queryTransfers({ ...query, ...range }, options));
   if (flags.json) {
     for await (const transfer of transfers) await printLine(toJson(transfer), signal);
     return;
@@ -107,7 +107,7 @@ async function printTransfers(
 function referenceOf({ reference }: TransferFlags): Pick<TransferQuery, 'reference'> {
   if (reference === undefined) return {};
   // An empty reference would be no condition, and so match all transfers.
-  if (noteOf({ reference }) === undefined)
+  if (noteFromFlags({ reference }) === undefined)
     throw new MisuseError('--reference: it is empty; give the reference to search for');
   return { reference };
 }

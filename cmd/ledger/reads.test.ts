@@ -4,7 +4,7 @@ import type { AccountTransfer, LedgerEvent, Transfer } from '../../client/index.
 import { MisuseError } from '../../tools/terminal/exit.ts';
 import { type FilterFlags, filterOf } from './filter.ts';
 import { transferFilterOf } from './query.ts';
-import { rowsOf } from './statement.ts';
+import { detailRows } from './statement.ts';
 import { kindText } from './transfer-text.ts';
 import { afterOf, textOf } from './watch.ts';
 
@@ -113,7 +113,7 @@ describe('a transfer in a statement', () => {
     }
     const reserved = booked({ flags: 2, pendingState: 'pending' });
     const rows = await Array.fromAsync(
-      rowsOf(1n, 978, LEDGERS, of(reserved, booked({ flags: 4, note: { erased: true } }))),
+      detailRows(1n, 978, LEDGERS, of(reserved, booked({ flags: 4, note: { erased: true } }))),
     );
     expect(rows.map((row) => row.slice(4))).toEqual([
       ['0.00 EUR', '0.30 EUR', '-0.04 EUR', ''],

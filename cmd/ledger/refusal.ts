@@ -129,7 +129,7 @@ function hintOf(status: TransferStatus, names: string): string | undefined {
   return undefined;
 }
 
-export function archivedNote(horizon: bigint): string {
+export function archivedText(horizon: bigint): string {
   return `note: transfers up to ${timeText(horizon)} are archived, and are not shown`;
 }
 

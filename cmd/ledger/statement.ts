@@ -14,14 +14,14 @@ import {
   limitAccountId,
 } from '../../client/index.ts';
 import {
+  type CalendarFlags,
   calendarOf,
   type NamedPeriod,
-  type PeriodFlags,
   parseMonth,
-  periodOf,
+  statementPeriod,
 } from '../../tools/statements/calendar.ts';
 import { printCamt053 } from '../../tools/statements/camt053.ts';
-import { withNotes } from '../../tools/statements/noted-rows.ts';
+import { notedRows } from '../../tools/statements/noted-rows.ts';
 import {
   type AccountStatement,
   datesOf,
@@ -37,10 +37,10 @@ import { type ConnectionFlags, withClient, withConnection } from '../cluster/con
 import { asList } from '../options/list.ts';
 import { accountIdOf, type NameFlags, parseAccount, withNameLedger } from './account-arg.ts';
 import { overLimit, parseLimit, withTimes } from './filter.ts';
-import { archivedNote, noAccount } from './refusal.ts';
+import { archivedText, noAccount } from './refusal.ts';
 import { kindText } from './transfer-text.ts';
 
-interface Flags extends ConnectionFlags, NameFlags, PeriodFlags {
+interface Flags extends ConnectionFlags, NameFlags, CalendarFlags {
   readonly limit?: string;
   readonly all?: true;
   readonly code?: string;
@@ -117,7 +117,7 @@ async function print(
   if (ledger === undefined) throw new FailedError(`there is no ledger ${account.ledger}`);
   const needsDays = (flags.day ?? flags.month ?? flags.camt053) !== undefined;
   const calendar = await calendarOf(client, account, ledger, needsDays);
-  const period = await periodOf(client, account, calendar, flags, isForCustomer);
+  const period = await statementPeriod(client, account, calendar, flags, isForCustomer);
 
   const isLine = (row: AccountTransfer) =>
     !isForCustomer ||
@@ -136,7 +136,7 @@ async function print(
     const { horizon } = found.archived;
     if (flags.from !== undefined || (timesOf(flags).to ?? horizon + 1n) <= horizon)
       throw found.archived;
-    console.error(archivedNote(horizon));
+    console.error(archivedText(horizon));
   }
   const kept = (of: Account, whole: NamedPeriod): NamedPeriod => {
     if (found.archived === null) return whole;
@@ -149,7 +149,7 @@ async function print(
   async function* shown(): AsyncGenerator<AccountTransfer, void, undefined> {
     for await (const row of found.rows) if (isLine(row)) yield row;
   }
-  const rows = withNotes(shown(), (range, options) =>
+  const rows = notedRows(shown(), (range, options) =>
     client.statement(accountId, { ...query, ...range, balances: false }, options),
   );
   if (flags.json) {
@@ -160,7 +160,11 @@ async function print(
     }
   } else if (flags.details) {
     const header = ['booked', 'transfer', 'kind', 'other account', 'change', 'balance', 'pending'];
-    await printTable([...header, 'note'], rowsOf(accountId, ledger.number, [ledger], rows), signal);
+    await printTable(
+      [...header, 'note'],
+      detailRows(accountId, ledger.number, [ledger], rows),
+      signal,
+    );
   } else {
     const only =
       [query.side, query.code && `code ${query.code}`].filter(Boolean).join(', ') || null;
@@ -175,7 +179,7 @@ async function print(
       isTruncated,
     };
     if (lender !== undefined) {
-      const lending = kept(lender, await periodOf(client, lender, calendar, flags, true));
+      const lending = kept(lender, await statementPeriod(client, lender, calendar, flags, true));
       statement = withoutLimit(client, statement, lender, lending);
     }
     await (flags.camt053 ? printCamt053 : printStatement)(client, statement, signal);
@@ -238,7 +242,7 @@ async function latest(
  * Yields the table rows of `statement --details`. The column `change` shows the posted amount, and
  * `pending` what is reserved after the transfer.
  */
-export async function* rowsOf(
+export async function* detailRows(
   accountId: bigint,
   ledger: number,
   ledgers: readonly Ledger[],

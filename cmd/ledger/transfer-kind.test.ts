@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { TransferFlag } from '../../client/index.ts';
 import { MisuseError } from '../../tools/terminal/exit.ts';
-import { type KindFlags, kindOf } from './transfer-kind.ts';
+import { type KindFlags, transferKind } from './transfer-kind.ts';
 
 const F = TransferFlag;
 
@@ -13,12 +13,12 @@ describe('the kind of a transfer', () => {
     [{ pending: true, closingDebit: true }, F.pending | F.closingDebit],
     [{ pending: true, closingCredit: true }, F.pending | F.closingCredit],
   ])('with %j', (options, flags) => {
-    expect(kindOf(options)).toEqual({ kind: 'new', flags, timeout: 0, timestamp: 0n });
+    expect(transferKind(options)).toEqual({ kind: 'new', flags, timeout: 0, timestamp: 0n });
   });
 
   it('may have a time-out, or a time of its own', () => {
-    expect(kindOf({ pending: true, timeout: '60' })).toMatchObject({ timeout: 60 });
-    expect(kindOf({ importedAt: '1970-01-01T00:00:01Z' })).toMatchObject({
+    expect(transferKind({ pending: true, timeout: '60' })).toMatchObject({ timeout: 60 });
+    expect(transferKind({ importedAt: '1970-01-01T00:00:01Z' })).toMatchObject({
       flags: F.imported,
       timestamp: 1_000_000_000n,
     });
@@ -26,12 +26,12 @@ describe('the kind of a transfer', () => {
 
   it('may be the post or void of a pending one', () => {
     const pendingId = 0x10n;
-    expect(kindOf({ post: '0x10' })).toEqual({
+    expect(transferKind({ post: '0x10' })).toEqual({
       kind: 'resolution',
       flags: F.postPendingTransfer,
       pendingId,
     });
-    expect(kindOf({ void: '16' })).toEqual({
+    expect(transferKind({ void: '16' })).toEqual({
       kind: 'resolution',
       flags: F.voidPendingTransfer,
       pendingId,
@@ -52,7 +52,7 @@ describe('the kind of a transfer', () => {
     [{ void: '1', code: '7' }, '--void and --code exclude each other'],
     [{ post: 'x' }, "--post: 'x' is not a whole number"],
   ])('is refused as a misuse with %j', (options, message) => {
-    expect(() => kindOf(options)).toThrow(MisuseError);
-    expect(() => kindOf(options)).toThrow(message);
+    expect(() => transferKind(options)).toThrow(MisuseError);
+    expect(() => transferKind(options)).toThrow(message);
   });
 });

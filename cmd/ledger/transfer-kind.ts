@@ -31,7 +31,7 @@ export type TransferKind =
   | { readonly kind: 'resolution'; readonly flags: number; readonly pendingId: bigint };
 
 /** Derives a transfer's kind and flags from the options. Throws `MisuseError` if they conflict. */
-export function kindOf(options: KindFlags): TransferKind {
+export function transferKind(options: KindFlags): TransferKind {
   if (options.post !== undefined || options.void !== undefined) return resolutionOf(options);
   if (options.accounts !== undefined) throw new MisuseError('--accounts needs --post or --void');
   const { pending, timeout, closingDebit, closingCredit, importedAt } = options;

@@ -23,11 +23,11 @@ import {
 } from '../../tools/terminal/parse.ts';
 import { amountText, pendingTexts, toJson } from '../../tools/terminal/show.ts';
 import { type ConnectionFlags, withClient, withConnection } from '../cluster/connect.ts';
-import { type NoteFlags, noteOf, withNote } from '../options/note.ts';
+import { type NoteFlags, noteFromFlags, withNote } from '../options/note.ts';
 import { type AccountArg, accountIdOf, parseAccount } from './account-arg.ts';
 import { type FoundPending, pendingFinder } from './pending.ts';
 import { refusalOf } from './refusal.ts';
-import { type KindFlags, kindOf, type TransferKind } from './transfer-kind.ts';
+import { type KindFlags, type TransferKind, transferKind } from './transfer-kind.ts';
 import { showTransfer } from './transfer-show.ts';
 import { type UserData, type UserDataFlags, userDataOf, withUserData } from './user-data.ts';
 
@@ -106,9 +106,9 @@ async function run(args: Args, flags: Flags): Promise<void> {
     await withClient(flags, (client) => showTransfer(client, shown, flags.json === true));
     return;
   }
-  const kind = kindOf(flags);
+  const kind = transferKind(flags);
   const transferId = flags.id === undefined ? id() : parseId('--id', flags.id);
-  const note = noteOf(flags);
+  const note = noteFromFlags(flags);
   const extras: Extras = { ...userDataOf(flags), ...(note && { note }) };
   if (kind.kind === 'resolution') {
     if (args[0] !== undefined) {

@@ -1,9 +1,9 @@
 import { Command } from 'commander';
 import { expect, it } from 'vitest';
-import { type NoteFlags, noteOf, withNote } from './note.ts';
+import { type NoteFlags, noteFromFlags, withNote } from './note.ts';
 
 const parsed = (...args: string[]) =>
-  noteOf(withNote(new Command()).parse(args, { from: 'user' }).opts<NoteFlags>());
+  noteFromFlags(withNote(new Command()).parse(args, { from: 'user' }).opts<NoteFlags>());
 
 it('makes a note of the options, and none without them', () => {
   expect([parsed(), parsed('--text', '')]).toEqual([undefined, undefined]);

@@ -29,7 +29,7 @@ export function withNote(command: Command): Command {
  * Builds a transfer note from the options, or returns undefined if none is set. Throws
  * `MisuseError` for a note that the servers would refuse.
  */
-export function noteOf(flags: NoteFlags): Note | undefined {
+export function noteFromFlags(flags: NoteFlags): Note | undefined {
   const { reference, text, partyName, partyAccount, valueDay } = flags;
   const metadata = flags.metadata && metadataOf(flags.metadata);
   const note = { reference, text, partyName, partyAccount, metadata, valueDay };

@@ -10,7 +10,7 @@ import { EXIT_FAILED } from '../../tools/terminal/exit.ts';
 import { interruptible } from '../../tools/terminal/interrupt.ts';
 import { addressesOf } from '../cluster/addresses.ts';
 import { type ConnectionFlags, withConnection } from '../cluster/connect.ts';
-import { credentialsOf } from '../cluster/credentials.ts';
+import { clientCredentials } from '../cluster/credentials.ts';
 import { withOutage } from '../cluster/outage.ts';
 import { withProbe } from '../cluster/probe.ts';
 
@@ -70,7 +70,7 @@ async function replay(file: string, flags: Flags): Promise<void> {
     (_, i) =>
       new EvenkeelClient({
         addresses: [...addresses.slice(i), ...addresses.slice(0, i)],
-        ...credentialsOf(flags),
+        ...clientCredentials(flags),
         retryWindowMs: flags.wait.ms,
       }),
   );

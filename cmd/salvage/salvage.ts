@@ -8,7 +8,7 @@ import { writeBundle } from '../../tools/audit-reports/bundle/write-bundle.ts';
 import type { PromotionReport } from '../../tools/promote/report.ts';
 import type { StoppedFolder } from '../../tools/promote/stopped-folder.ts';
 import { LostBundle } from '../../tools/salvage/lost-bundle.ts';
-import { loadOldCluster, type Pause } from '../../tools/salvage/old-cluster.ts';
+import { loadOldCluster, type ProgressYield } from '../../tools/salvage/old-cluster.ts';
 import {
   boundsOf,
   diskOf,
@@ -21,7 +21,7 @@ import { EXIT_FAILED, FailedError, MisuseError } from '../../tools/terminal/exit
 import { interruptible } from '../../tools/terminal/interrupt.ts';
 import { printing, printLine } from '../../tools/terminal/output.ts';
 import { addValue } from '../../tools/terminal/parse.ts';
-import { Progress } from '../../tools/terminal/progress.ts';
+import { ProgressLine } from '../../tools/terminal/progress.ts';
 import { printOut, toJson } from '../../tools/terminal/show.ts';
 import { readCheckpoint } from '../audit/export/export-flags.ts';
 import { type ConnectionFlags, withClient, withConnection } from '../cluster/connect.ts';
@@ -84,7 +84,7 @@ async function run(paths: readonly string[], flags: Flags): Promise<void> {
   }
   const report = readUnchangedReport(flags.report);
   // Plain progress lines, because a redrawn line would garble the list on the same terminal.
-  const progress = new Progress({ plain: true });
+  const progress = new ProgressLine({ plain: true });
   await withOldFolders(paths, report, (folders) =>
     flags.bundle === undefined
       ? withClient(flags, (client) => list(folders, report, client, flags, progress))
@@ -97,7 +97,7 @@ async function list(
   report: PromotionReport,
   client: EvenkeelClient,
   { book, json }: Flags,
-  progress: Progress,
+  progress: ProgressLine,
 ): Promise<void> {
   const books = book === true;
   await assertSuccessor(client, report);
@@ -105,7 +105,7 @@ async function list(
     client,
     books ? ['reader', 'writer'] : ['reader'],
   );
-  const pause: Pause = (doing) => {
+  const pause: ProgressYield = (doing) => {
     progress.update(doing);
     return nextIteration();
   };
@@ -183,7 +183,7 @@ async function exportLost(
   report: PromotionReport,
   folder: string,
   flags: Flags,
-  progress: Progress,
+  progress: ProgressLine,
 ): Promise<void> {
   const secretFile = flags.secret ?? formerSecretOf(flags.report);
   const paths = folders.map(({ path }) => path);

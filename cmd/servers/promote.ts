@@ -9,7 +9,7 @@ import { outcomeText, REASON_CHARS_MAX } from '../../tools/promote/text.ts';
 import { AutoPromoter } from '../../tools/promote/when-alone.ts';
 import { MisuseError } from '../../tools/terminal/exit.ts';
 import { parseDuration } from '../../tools/terminal/parse.ts';
-import { Progress } from '../../tools/terminal/progress.ts';
+import { ProgressLine } from '../../tools/terminal/progress.ts';
 import { toJson } from '../../tools/terminal/show.ts';
 import { timeText } from '../../tools/terminal/time.ts';
 
@@ -64,7 +64,7 @@ async function run(flags: Flags): Promise<void> {
   if (flags.whenAlone !== undefined) return watch(flags, flags.whenAlone);
   const confirm = confirmOf(flags);
   const override = flags.ignoreArbiter ? 'ignore_arbiter' : flags.acceptLoss && 'accept_loss';
-  const progress = new Progress();
+  const progress = new ProgressLine();
   const onStep = (step: string): void => progress.update(step);
   progress.step(confirm === undefined ? 'examining the server' : 'promoting the server');
   const { config: configFile, keepConfig } = flags;

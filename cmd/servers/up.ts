@@ -11,7 +11,7 @@ import { parseUnits, type UnitFlags } from '../../tools/init/unit-flags.ts';
 import { certsFolderOf } from '../../tools/local/certificates.ts';
 import { FailedError } from '../../tools/terminal/exit.ts';
 import { parseWhole } from '../../tools/terminal/parse.ts';
-import { Progress } from '../../tools/terminal/progress.ts';
+import { ProgressLine } from '../../tools/terminal/progress.ts';
 import { table, toJson } from '../../tools/terminal/show.ts';
 import { addAdministrator } from '../access/administrators.ts';
 import { LOCAL_CLIENT_FILE, switchLine } from '../cluster/client-file.ts';
@@ -125,7 +125,7 @@ async function run(
 ): Promise<void> {
   // Only for temporary data: after a restart, the real clock would be behind the books.
   const movableClock = flags.single === true && flags.temporary === true;
-  const progress = new Progress({ plain: true });
+  const progress = new ProgressLine({ plain: true });
   progress.step(`starting ${flags.single ? 'one server' : 'three zones'} in ${flags.data}`);
   progress.note(
     `${flags.single ? 'its log is' : 'their logs are'} ${join(flags.data, '*', 'server.log')}`,

@@ -5,7 +5,7 @@ import { booksFile } from '../../server/books/file/connection.ts';
 import { type ReusedIds, reusedIds } from '../../server/books/verify/reused-ids.ts';
 import { verifyAll } from '../../server/books/verify/threads.ts';
 import {
-  type Difference,
+  type BooksMismatch,
   type VerifyResult,
   verifyBooks,
 } from '../../server/books/verify/verify.ts';
@@ -13,7 +13,7 @@ import { EvenkeelError } from '../../server/core/error.ts';
 import { coloured } from '../../tools/terminal/colour.ts';
 import { EXIT_FAILED, MisuseError } from '../../tools/terminal/exit.ts';
 import { formatId } from '../../tools/terminal/parse.ts';
-import { Progress, withProgress } from '../../tools/terminal/progress.ts';
+import { ProgressLine, withProgress } from '../../tools/terminal/progress.ts';
 import { toJson } from '../../tools/terminal/show.ts';
 import { exitWith } from '../exit-with.ts';
 
@@ -44,7 +44,7 @@ export function register(program: Command): void {
 
 function run(file: string, { json }: Flags): Promise<void> | undefined {
   if (statSync(file, { throwIfNoEntry: false })?.isFile() !== true) return runAll(file, json);
-  const progress = new Progress();
+  const progress = new ProgressLine();
   const verified = verifyFile(file, progress, json);
   if (verified === null) return;
   const ok = verified.difference === null;
@@ -128,7 +128,7 @@ function jsonOf(
  * Verifies one unit's books with a progress display. If the file is unreadable, prints the reason,
  * sets the exit code and returns null.
  */
-function verifyFile(file: string, progress: Progress, json: boolean): VerifyResult | null {
+function verifyFile(file: string, progress: ProgressLine, json: boolean): VerifyResult | null {
   let last = '';
   try {
     return verifyBooks(file, (step, done, total) => {
@@ -158,7 +158,7 @@ function linesOf(verified: VerifyResult): string[] {
   ];
 }
 
-function differenceLines(file: string, { table, row, expected, found }: Difference): string[] {
+function differenceLines(file: string, { table, row, expected, found }: BooksMismatch): string[] {
   return [
     `The books ${coloured('red', 'are inconsistent')}: ${file}`,
     `  table     ${table}`,

@@ -7,12 +7,12 @@ import {
   get,
   i32,
   moduleOf,
-  type Procedure,
   range,
   repeat,
   VECTOR_BYTES,
   v128,
   type WasmCode,
+  type WasmFunction,
 } from './wasm-code.ts';
 
 // Generates the hasher's WebAssembly module. Two-part messages are concatenated in WebAssembly, one
@@ -63,7 +63,7 @@ export function hasherModule(lanes: Lanes): Uint8Array<ArrayBuffer> {
   });
 }
 
-function hashEntries(lanes: Lanes): Procedure {
+function hashEntries(lanes: Lanes): WasmFunction {
   const [prefix, salts, records, to, left] = [0, 1, 2, 3, 4];
   const allLanes = [
     ...range(0, lanes).flatMap((lane) => [
@@ -85,7 +85,7 @@ function hashEntries(lanes: Lanes): Procedure {
  * list of groups, each of `lanes` pairs of addresses: a chain's head, and the hash to append to it.
  * Only the first `used` pairs of each group are processed.
  */
-function link(lanes: Lanes, used: number): Procedure {
+function link(lanes: Lanes, used: number): WasmFunction {
   const [prefix, links, left] = [0, 1, 2];
   const address = (lane: number, word: number) =>
     i32.load(get(links), (lane * LINK_WORDS + word) * 4);

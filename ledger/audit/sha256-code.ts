@@ -13,7 +13,6 @@ import {
   call,
   get,
   i32,
-  type Procedure,
   range,
   repeat,
   set,
@@ -21,6 +20,7 @@ import {
   VECTOR_LANES,
   v128,
   type WasmCode,
+  type WasmFunction,
   when,
 } from './wasm-code.ts';
 
@@ -105,7 +105,7 @@ const V128_LOCALS = 8;
  * compression function for `lanes` messages, and `singleRounds` of its variant for a last single
  * message.
  */
-export function sha256Procedure(lanes: number, rounds: number, singleRounds: number): Procedure {
+export function sha256Procedure(lanes: number, rounds: number, singleRounds: number): WasmFunction {
   const oneBlock = [
     ...set(isTail, i32.and(get(block), i32.equal(get(length), i32.const(BLOCK_BYTES)))),
     ...forEachVector(lanes, [...findBlocks(), ...when(get(isTail), loadTail(), loadBlock())]),

@@ -2,7 +2,6 @@ import {
   advance,
   get,
   i32,
-  type Procedure,
   range,
   repeat,
   set,
@@ -10,6 +9,7 @@ import {
   VECTOR_LANES,
   v128,
   type WasmCode,
+  type WasmFunction,
   when,
 } from './wasm-code.ts';
 
@@ -91,7 +91,7 @@ type Vector = ReturnType<typeof localsOf>;
  * first 1, 4 or 8 messages. A single message uses scalar registers, which have a rotate
  * instruction.
  */
-export function roundsProcedure(lanes: number): Procedure {
+export function roundsProcedure(lanes: number): WasmFunction {
   const ops = lanes === 1 ? i32 : v128;
   const all = range(0, Math.ceil(lanes / VECTOR_LANES)).map((vector) => localsOf(vector, ops));
   const roundOfAll = (i: number) => all.flatMap((vector) => round(vector, i));

@@ -110,7 +110,7 @@ export function call(procedure: number, ...values: readonly WasmCode[]): WasmCod
  * A WebAssembly function that takes `parameters` i32 values and returns nothing. Its locals are
  * numbered after the parameters, i32 before v128.
  */
-export interface Procedure {
+export interface WasmFunction {
   readonly parameters: number;
   readonly i32Locals: number;
   readonly v128Locals: number;
@@ -121,7 +121,7 @@ export interface Procedure {
  * Assembles a WebAssembly module that exports the functions under their names, and imports its
  * memory as `env.memory`.
  */
-export function moduleOf(named: Readonly<Record<string, Procedure>>): Uint8Array<ArrayBuffer> {
+export function moduleOf(named: Readonly<Record<string, WasmFunction>>): Uint8Array<ArrayBuffer> {
   const procedures = Object.values(named);
   const memory = [...name('env'), ...name('memory'), 2, 0, 1];
   const typeNumbers = procedures.map((_, i) => [i]);
@@ -136,11 +136,11 @@ export function moduleOf(named: Readonly<Record<string, Procedure>>): Uint8Array
   ]);
 }
 
-function typeOf({ parameters }: Procedure): WasmCode {
+function typeOf({ parameters }: WasmFunction): WasmCode {
   return [0x60, parameters, ...new Array<number>(parameters).fill(0x7f), 0];
 }
 
-function codeOf({ i32Locals, v128Locals, body }: Procedure): WasmCode {
+function codeOf({ i32Locals, v128Locals, body }: WasmFunction): WasmCode {
   return sized([2, ...unsigned(i32Locals), 0x7f, ...unsigned(v128Locals), 0x7b, ...body, 0x0b]);
 }
 

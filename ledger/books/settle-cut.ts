@@ -38,7 +38,7 @@ export interface BalanceSums {
  * that was in flight counts on both sides or on neither. The amounts are to be added, and may be
  * negative.
  */
-export interface Settlement extends Readonly<BalanceSums> {
+export interface CutAdjustment extends Readonly<BalanceSums> {
   /**
    * The unit (shard) that holds the account to adjust. If the account's balance is split over all
    * units, the unit whose portion is adjusted.
@@ -60,7 +60,7 @@ export interface OpenRow {
   readonly row: Uint32Array;
 }
 
-type Side = Settlement['side'];
+type Side = CutAdjustment['side'];
 type Change = { readonly pending: bigint; readonly posted: bigint };
 
 const F = TransferFlag;
@@ -72,9 +72,9 @@ const ALL = 2n ** 128n - 1n;
  * transaction either completely or not at all. `seals` has each unit's recorded state at that
  * snapshot, from unit 1 on.
  */
-export function settleCut(seals: readonly Seal[], unitOf: UnitOf): Settlement[] {
+export function settleCut(seals: readonly Seal[], unitOf: UnitOf): CutAdjustment[] {
   const decisionOf = decisionsIn(seals);
-  const settlements: Settlement[] = [];
+  const settlements: CutAdjustment[] = [];
   for (const open of openRows(seals)) {
     const kind = crossingKindOf(open.row);
     const decided = decisionOf(open);
@@ -204,7 +204,7 @@ function settlementOf(
   side: Side,
   { pending, posted }: Change,
   unitOf: UnitOf,
-): Settlement {
+): CutAdjustment {
   const isDebit = side === 'debit';
   return {
     unit: unitOfSide(record, side, unitOf),

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import type { BalanceSums, Settlement } from './settle-cut.ts';
+import type { BalanceSums, CutAdjustment } from './settle-cut.ts';
 import { settledBalance } from './settled-balance.ts';
 
 const NONE = { debitsPending: 0n, debitsPosted: 0n, creditsPending: 0n, creditsPosted: 0n };
@@ -11,7 +11,7 @@ const CODES = [
 ];
 
 function settle(change: Partial<BalanceSums>, code: number | undefined) {
-  const settlement = { ...NONE, ...change, unit: 1, accountId: 7n, ledger: 978 } as Settlement;
+  const settlement = { ...NONE, ...change, unit: 1, accountId: 7n, ledger: 978 } as CutAdjustment;
   const ledgers = [{ ledger: 978, codes: CODES, pairs: [] }];
   const sealed = { epoch: 1, cuts: [], ledgers, wrong: [], settlements: [settlement] };
   return settledBalance(sealed, () => code);

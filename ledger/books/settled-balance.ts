@@ -1,10 +1,10 @@
-import type { BalanceSums, Settlement } from './settle-cut.ts';
+import type { BalanceSums, CutAdjustment } from './settle-cut.ts';
 import {
   CLEARING,
-  type CodeBalance,
+  type CodeSums,
   imbalanceOf,
   type SealedBalance,
-  type TrialBalance,
+  type TrialSums,
 } from './trial-balance.ts';
 
 const COLUMNS = ['debitsPending', 'debitsPosted', 'creditsPending', 'creditsPosted'] as const;
@@ -18,9 +18,9 @@ const COLUMNS = ['debitsPending', 'debitsPosted', 'creditsPending', 'creditsPost
  */
 export function settledBalance(
   { settlements, ...balance }: SealedBalance,
-  codeOf: (settlement: Settlement) => number | undefined,
-): TrialBalance {
-  const books = new Map<number, Map<number | undefined, CodeBalance>>();
+  codeOf: (settlement: CutAdjustment) => number | undefined,
+): TrialSums {
+  const books = new Map<number, Map<number | undefined, CodeSums>>();
   for (const { ledger, codes } of balance.ledgers) {
     const own = codes.filter(({ code }) => code !== CLEARING);
     books.set(ledger, new Map(own.map((sums) => [sums.code, { ...sums }])));
@@ -41,7 +41,7 @@ export function settledBalance(
   return { ...balance, ledgers, wrong };
 }
 
-function* faultsOf(settled: readonly CodeBalance[]): Generator<string> {
+function* faultsOf(settled: readonly CodeSums[]): Generator<string> {
   const total = { debitsPending: 0n, debitsPosted: 0n, creditsPending: 0n, creditsPosted: 0n };
   for (const sums of settled) {
     add(total, sums);

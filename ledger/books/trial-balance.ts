@@ -4,7 +4,7 @@ import { readSeal, type Seal } from '../state/seals.ts';
 import { SUM_WORDS } from '../state/totals.ts';
 import { toBigInt } from '../u128.ts';
 import { crossingsUnderWay } from './crossings-under-way.ts';
-import { type BalanceSums, type Settlement, settleCut, type UnitOf } from './settle-cut.ts';
+import { type BalanceSums, type CutAdjustment, settleCut, type UnitOf } from './settle-cut.ts';
 
 export type { BalanceSums };
 
@@ -13,7 +13,7 @@ export type { BalanceSums };
  * separately, under code 0. In the count `accounts`, an account that is sharded over all units
  * counts once per unit.
  */
-export interface CodeBalance extends BalanceSums {
+export interface CodeSums extends BalanceSums {
   readonly code: number;
   accounts: number;
 }
@@ -22,7 +22,7 @@ export interface CodeBalance extends BalanceSums {
  * Reconciles the clearing accounts of 2 units in one ledger: what `fromUnit`, which has the debit
  * accounts, has sent, and what `toUnit` has received.
  */
-export interface ClearingPair {
+export interface ClearingSums {
   readonly fromUnit: number;
   readonly toUnit: number;
   /**
@@ -36,21 +36,21 @@ export interface ClearingPair {
   receivedPosted: bigint;
 }
 
-export interface LedgerBalance {
+export interface LedgerSums {
   readonly ledger: number;
   /** Totals by account code, ascending. */
-  readonly codes: readonly CodeBalance[];
+  readonly codes: readonly CodeSums[];
   /**
    * Totals by account code, without clearing accounts, adjusted so that each cross-unit transaction
    * in flight counts completely or not at all. Missing only in the intermediate result before that
    * adjustment.
    */
-  readonly settled?: readonly CodeBalance[];
+  readonly settled?: readonly CodeSums[];
   /** Sent and received amounts for each pair of units, sorted by `fromUnit` and then `toUnit`. */
-  readonly pairs: readonly ClearingPair[];
+  readonly pairs: readonly ClearingSums[];
 }
 
-export interface UnitCut {
+export interface UnitSealPoint {
   readonly unit: number;
   /**
    * The time, in ns, at which this unit (shard) recorded its balances for the trial balance. They
@@ -59,14 +59,14 @@ export interface UnitCut {
   readonly timestamp: bigint;
 }
 
-export interface TrialBalance {
+export interface TrialSums {
   readonly epoch: number;
   /**
    * The time at which each unit recorded its balances for this trial balance, ascending by unit.
    */
-  readonly cuts: readonly UnitCut[];
+  readonly cuts: readonly UnitSealPoint[];
   /** The totals of each ledger, ascending by ledger number. */
-  readonly ledgers: readonly LedgerBalance[];
+  readonly ledgers: readonly LedgerSums[];
   /** A readable description of each imbalance found. Empty if the books are correct. */
   readonly wrong: readonly string[];
 }
@@ -77,11 +77,11 @@ export interface TrialBalance {
  * corrections for that, by account. They are not applied yet, because the snapshot doesn't have
  * those accounts' codes.
  */
-export interface SealedBalance extends TrialBalance {
-  readonly settlements: readonly Settlement[];
+export interface SealedBalance extends TrialSums {
+  readonly settlements: readonly CutAdjustment[];
 }
 
-interface Pair extends ClearingPair {
+interface Pair extends ClearingSums {
   /**
    * The expected difference between the amounts that one unit has sent and the other has received,
    * computed from the cross-unit transfers in flight.
@@ -90,7 +90,7 @@ interface Pair extends ClearingPair {
 }
 
 interface LedgerTotals {
-  readonly codes: Map<number, CodeBalance>;
+  readonly codes: Map<number, CodeSums>;
   readonly pairs: Map<string, Pair>;
 }
 
@@ -219,7 +219,7 @@ function addTotals(books: Map<number, LedgerTotals>, unit: number, { totals }: S
  * Accounts for one in-flight cross-unit transfer: adds its balance adjustment to the expected
  * difference between what one unit's clearing account has sent and the other's has received.
  */
-function addInFlight(books: Map<number, LedgerTotals>, settlement: Settlement): void {
+function addInFlight(books: Map<number, LedgerTotals>, settlement: CutAdjustment): void {
   const { unit, otherUnit, side } = settlement;
   if (unit === otherUnit) return;
   const [fromUnit, toUnit] = side === 'debit' ? [unit, otherUnit] : [otherUnit, unit];

@@ -5,8 +5,8 @@ import {
   type AccountFields,
   has,
   isSpread,
+  type ModelRequest,
   RESERVED_IDS_FROM,
-  type Request,
   TIMESTAMP_MAX,
 } from './fields.ts';
 import type { ModelState } from './state.ts';
@@ -19,7 +19,7 @@ export function createAccount(
   state: ModelState,
   event: AccountFields,
   at: bigint,
-  request: Request,
+  request: ModelRequest,
 ): number {
   const early = statusBeforeExists(event, request);
   if (early !== null) return early;
@@ -33,7 +33,7 @@ export function createAccount(
   return status;
 }
 
-function statusBeforeExists(event: AccountFields, request: Request): number | null {
+function statusBeforeExists(event: AccountFields, request: ModelRequest): number | null {
   const { timestamp, id } = event;
   if (request.imported && !isImported(event)) return S.imported_event_expected;
   if (!request.imported && isImported(event)) return S.imported_event_not_expected;

@@ -136,7 +136,7 @@ export function isSpread(id: bigint): boolean {
  * The properties of a batch of accounts or transfers that are needed to validate imported events
  * (historical ones, with their own timestamps).
  */
-export interface Request {
+export interface ModelRequest {
   /** Timestamp of the request's first event, in ns. */
   readonly timestamp: bigint;
   /** Whether the request's first event has the flag `imported`. */

@@ -5,20 +5,20 @@ import {
   type AccountFields,
   Flag,
   has,
-  type Request,
+  type ModelRequest,
   type TransferFields,
 } from './fields.ts';
-import { type Booking, ModelState, type Pending } from './state.ts';
+import { type ModelBooking, type ModelPending, ModelState } from './state.ts';
 import { bookNew, createTransfer } from './transfers.ts';
 import { bookEnd, expirePending } from './two-phase.ts';
 
-export interface AccountResult {
+export interface ModelResult {
   readonly status: number;
   /** The stored timestamp for `created` and `exists`, and otherwise the time of the event. */
   readonly timestamp: bigint;
 }
 
-export interface TransferResult extends AccountResult {
+export interface ModelTransferResult extends ModelResult {
   /**
    * For `created` and `exists`, the stored transfer and its 2 accounts just after this event.
    * Otherwise null.
@@ -56,13 +56,13 @@ export class ModelLedger {
   readonly accounts: ReadonlyMap<bigint, AccountFields> = this.#state.accounts;
   readonly transfers: ReadonlyMap<bigint, TransferFields> = this.#state.transfers;
   /** Every transfer that was ever pending, by its id. */
-  readonly pendings: ReadonlyMap<bigint, Pending> = this.#state.pendings;
+  readonly pendings: ReadonlyMap<bigint, ModelPending> = this.#state.pendings;
   /**
    * Ids of transfers that failed for a transient reason and can never succeed, each with the time
    * of the failure.
    */
   readonly failedIds: ReadonlyMap<bigint, bigint> = this.#state.failedIds;
-  readonly bookings: readonly Booking[] = this.#state.bookings;
+  readonly bookings: readonly ModelBooking[] = this.#state.bookings;
 
   /**
    * Creates accounts, and returns a result for each. `events` may be a single account, a linked
@@ -72,9 +72,9 @@ export class ModelLedger {
     events: readonly AccountFields[],
     at: bigint,
     imported = events.length > 0 && has(events[0]!, AccountBit.imported),
-  ): AccountResult[] {
+  ): ModelResult[] {
     const state = this.#state;
-    const request: Request = { timestamp: at, imported };
+    const request: ModelRequest = { timestamp: at, imported };
     return this.#inChains(
       events,
       at,
@@ -95,9 +95,9 @@ export class ModelLedger {
     events: readonly TransferFields[],
     at: bigint,
     imported = events.length > 0 && has(events[0]!, Flag.imported),
-  ): TransferResult[] {
+  ): ModelTransferResult[] {
     const state = this.#state;
-    const request: Request = { timestamp: at, imported };
+    const request: ModelRequest = { timestamp: at, imported };
     const withAccounts = (record: TransferFields) => ({
       record,
       debit: state.accounts.get(record.debit)!,
@@ -107,7 +107,7 @@ export class ModelLedger {
       events,
       at,
       (event, time) => createTransfer(state, event, time, request),
-      (event, time, status): TransferResult => {
+      (event, time, status): ModelTransferResult => {
         const isStored = status === S.created || status === S.exists;
         if (!isStored) return { status, timestamp: time, booked: null };
         const record = state.transfers.get(event.id)!;
@@ -177,7 +177,7 @@ export class ModelLedger {
    * without it. At its first failure it is rolled back, and `afterUndo` then applies the failure's
    * lasting effects.
    */
-  #inChains<E extends { readonly flags: number }, R extends AccountResult>(
+  #inChains<E extends { readonly flags: number }, R extends ModelResult>(
     events: readonly E[],
     timestamp: bigint,
     apply: (event: E, at: bigint) => number,

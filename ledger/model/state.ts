@@ -9,7 +9,7 @@ import {
 
 export type PendingName = 'pending' | 'posted' | 'voided' | 'expired';
 
-export interface Pending {
+export interface ModelPending {
   readonly record: TransferFields;
   readonly state: PendingName;
   /** When the pending transfer expires, in ns, or null if it never does. */
@@ -20,7 +20,7 @@ export interface Pending {
  * A transfer or an expiry that the reference model has booked. It corresponds to one event of the
  * change feed.
  */
-export interface Booking {
+export interface ModelBooking {
   readonly kind: 'transfer' | 'expiry';
   readonly timestamp: bigint;
   /** The transfer as stored; for an expiry, the pending transfer. */
@@ -44,7 +44,7 @@ export class ModelState {
   /** The flags that each account was created with. */
   readonly firstFlags = new Map<bigint, number>();
   readonly transfers = new Map<bigint, TransferFields>();
-  readonly pendings = new Map<bigint, Pending>();
+  readonly pendings = new Map<bigint, ModelPending>();
   /**
    * The account freezes (blocks) in force, by account id. Each is the pending transfer that imposed
    * it.
@@ -55,7 +55,7 @@ export class ModelState {
    * of the failure.
    */
   readonly failedIds = new Map<bigint, bigint>();
-  readonly bookings: Booking[] = [];
+  readonly bookings: ModelBooking[] = [];
   /**
    * Whether each used timestamp belongs to an account or a booking. An import must not reuse a
    * timestamp of the other kind.
@@ -104,7 +104,7 @@ export class ModelState {
   }
 
   /** Adds `pending` and `posted` to both accounts of the record, and records the booking. */
-  book(booking: Omit<Booking, 'debit' | 'credit'>, pending: bigint, posted: bigint): void {
+  book(booking: Omit<ModelBooking, 'debit' | 'credit'>, pending: bigint, posted: bigint): void {
     const from = this.accounts.get(booking.record.debit)!;
     const to = this.accounts.get(booking.record.credit)!;
     const debit = {

@@ -7,8 +7,8 @@ import {
   Flag,
   has,
   isSpread,
+  type ModelRequest,
   RESERVED_IDS_FROM,
-  type Request,
   SECOND_NS,
   TIMESTAMP_MAX,
   TRANSFER_FLAGS,
@@ -27,7 +27,7 @@ export function createTransfer(
   state: ModelState,
   event: TransferFields,
   at: bigint,
-  request: Request,
+  request: ModelRequest,
 ): number {
   const early = statusBeforeExists(event, request);
   if (early !== null) return early;
@@ -68,7 +68,7 @@ export function bookNew(state: ModelState, record: TransferFields, requested: bi
   }
 }
 
-function statusBeforeExists(event: TransferFields, request: Request): number | null {
+function statusBeforeExists(event: TransferFields, request: ModelRequest): number | null {
   const { timestamp, id } = event;
   const imported = has(event, Flag.imported);
   if (request.imported && !imported) return S.imported_event_expected;

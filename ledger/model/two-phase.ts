@@ -1,6 +1,6 @@
 import { TransferStatus as S } from '../status.ts';
 import { AccountBit, BLOCKS, Flag, has, type TransferFields, U128_MAX } from './fields.ts';
-import type { Booking, ModelState, Pending, PendingName } from './state.ts';
+import type { ModelBooking, ModelPending, ModelState, PendingName } from './state.ts';
 
 /**
  * Applies a post or void whose id is new, at time `at`, and returns the status. `event` has the
@@ -27,7 +27,7 @@ export function resolvePending(state: ModelState, event: TransferFields, at: big
 export function bookEnd(
   state: ModelState,
   record: TransferFields,
-  pending: Pending,
+  pending: ModelPending,
   requested: bigint,
 ): void {
   state.set(state.transfers, record.id, record);
@@ -36,7 +36,7 @@ export function bookEnd(
   release(state, pending, name, { kind: 'transfer', timestamp, record, requested });
 }
 
-export function expirePending(state: ModelState, pending: Pending, timestamp: bigint): void {
+export function expirePending(state: ModelState, pending: ModelPending, timestamp: bigint): void {
   const { record } = pending;
   const booking = { kind: 'expiry', timestamp, record, requested: record.amount } as const;
   release(state, pending, 'expired', booking);
@@ -48,9 +48,9 @@ export function expirePending(state: ModelState, pending: Pending, timestamp: bi
  */
 function release(
   state: ModelState,
-  pending: Pending,
+  pending: ModelPending,
   name: PendingName,
-  booking: Omit<Booking, 'debit' | 'credit' | 'pending'>,
+  booking: Omit<ModelBooking, 'debit' | 'credit' | 'pending'>,
 ): void {
   const { record } = pending;
   const isPost = name === 'posted';
@@ -92,7 +92,7 @@ function statusOfFields(event: TransferFields): number | null {
   return null;
 }
 
-function statusAgainst(given: TransferFields, pending: Pending): number | null {
+function statusAgainst(given: TransferFields, pending: ModelPending): number | null {
   const { record, state } = pending;
   if (given.debit !== record.debit) return S.pending_transfer_has_different_debit_account_id;
   if (given.credit !== record.credit) return S.pending_transfer_has_different_credit_account_id;
@@ -113,7 +113,7 @@ function statusAgainst(given: TransferFields, pending: Pending): number | null {
 function statusOfState(
   state: ModelState,
   given: TransferFields,
-  { deadline }: Pending,
+  { deadline }: ModelPending,
   at: bigint,
 ): number | null {
   if (has(given, Flag.imported) && state.regresses(given.timestamp)) {

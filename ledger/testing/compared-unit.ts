@@ -21,7 +21,7 @@ const PLAIN = { unit: 0, sequence: 0n, debit: null, credit: null };
 export class ComparedUnit extends UnitUnderTest {
   readonly model = new ModelLedger();
   readonly #rows = new FeedCheck(this.model);
-  readonly #folds = new FeedCheck(this.model);
+  readonly #feedCheck = new FeedCheck(this.model);
   /** Cache of packed accounts. The model's accounts are immutable, so an entry never goes stale. */
   readonly #packed = new WeakMap<AccountFields, Uint32Array>();
   /** The ids of pending transfers by their timestamps. */
@@ -55,11 +55,11 @@ export class ComparedUnit extends UnitUnderTest {
   override batch(at: 'once' | 'later' = 'once'): WriteBatch | null {
     const batch = super.batch(at);
     if (batch === null) return null;
-    const expected = this.#folds.takeExpected();
+    const expected = this.#feedCheck.takeExpected();
     sameWords(batch.transfers, expected.transfers, 'rows of the fold');
     sameWords(batch.pendings, expected.pendings, 'pendings of the fold');
     sameWords(batch.requested, expected.requested, 'requested amounts of the fold');
-    sameWords(batch.failedIds, expected.burnt, 'burnt ids of the fold');
+    sameWords(batch.failedIds, expected.failedIds, 'burnt ids of the fold');
     same(sorted(rowsOf(batch.history, HISTORY_ROW_WORDS)), sorted(expected.history), 'history');
     return batch;
   }

@@ -16,7 +16,7 @@ import {
   TransferRowWord,
 } from '../layout.ts';
 import type { ModelLedger } from '../model/ledger.ts';
-import type { Booking } from '../model/state.ts';
+import type { ModelBooking } from '../model/state.ts';
 import { balancesOf } from './commands.ts';
 import { packTransfers, putWords } from './records.ts';
 
@@ -25,7 +25,7 @@ export interface ExpectedRows {
   readonly transfers: Uint32Array;
   readonly pendings: Uint32Array;
   readonly requested: Uint32Array;
-  readonly burnt: Uint32Array;
+  readonly failedIds: Uint32Array;
   /** The expected history rows. The 2 rows of one transfer may be in either order. */
   readonly history: readonly Uint32Array[];
 }
@@ -40,7 +40,7 @@ export class FeedCheck {
   readonly #latest = new Map<bigint, bigint>();
   readonly #handles = new Map<bigint, number>();
   #next = 0;
-  #burnt = 0;
+  #failedCount = 0;
   /** Number of rows seen so far, by account id. */
   readonly #counts = new Map<bigint, number>();
 
@@ -63,12 +63,12 @@ export class FeedCheck {
       transfers: joined(events, TRANSFER_ROW_WORDS, (event) => this.#row(event)),
       pendings: joined(resolving, PENDING_ROW_WORDS, (event) => this.#pendingRow(event)),
       requested: joined(unlike, REQUESTED_ROW_WORDS, requestedRow),
-      burnt: this.#failedIdRows(),
+      failedIds: this.#failedIdRows(),
       history: events.flatMap((event) => this.#historyRows(event)),
     };
   }
 
-  #row(event: Booking): Uint32Array {
+  #row(event: ModelBooking): Uint32Array {
     const row = new Uint32Array(TRANSFER_ROW_WORDS);
     row.set(packTransfers([event.record]));
     row[TransferRowWord.kind] = event.kind === 'expiry' ? RowKind.expiry : RowKind.both;
@@ -85,17 +85,17 @@ export class FeedCheck {
   }
 
   #failedIdRows(): Uint32Array {
-    const burnt = [...this.#ledger.failedIds].slice(this.#burnt);
-    this.#burnt += burnt.length;
-    const words = new Uint32Array(burnt.length * FAILED_ID_ROW_WORDS);
-    burnt.forEach(([id, at], i) => {
+    const failedIds = [...this.#ledger.failedIds].slice(this.#failedCount);
+    this.#failedCount += failedIds.length;
+    const words = new Uint32Array(failedIds.length * FAILED_ID_ROW_WORDS);
+    failedIds.forEach(([id, at], i) => {
       putWords(words, i * FAILED_ID_ROW_WORDS + FailedIdRowWord.id, 4, id);
       putWords(words, i * FAILED_ID_ROW_WORDS + FailedIdRowWord.timestamp, 2, at);
     });
     return words;
   }
 
-  #pendingRow({ pending, timestamp }: Booking): Uint32Array {
+  #pendingRow({ pending, timestamp }: ModelBooking): Uint32Array {
     const { id, state } = pending!;
     const { record, deadline } = this.#ledger.pendings.get(id)!;
     const row = new Uint32Array(PENDING_ROW_WORDS);
@@ -106,7 +106,7 @@ export class FeedCheck {
     return row;
   }
 
-  #historyRows(event: Booking): Uint32Array[] {
+  #historyRows(event: ModelBooking): Uint32Array[] {
     return [event.debit, event.credit].flatMap((after) => {
       const { id: account, flags } = after;
       const count = (this.#counts.get(account) ?? 0) + 1;
@@ -135,7 +135,7 @@ export class FeedCheck {
   }
 }
 
-function requestedRow({ timestamp, requested }: Booking): Uint32Array {
+function requestedRow({ timestamp, requested }: ModelBooking): Uint32Array {
   const row = new Uint32Array(REQUESTED_ROW_WORDS);
   putWords(row, RequestedRowWord.timestamp, 2, timestamp);
   putWords(row, RequestedRowWord.amount, 4, requested);
@@ -143,9 +143,9 @@ function requestedRow({ timestamp, requested }: Booking): Uint32Array {
 }
 
 function joined(
-  events: readonly Booking[],
+  events: readonly ModelBooking[],
   rowWords: number,
-  rowOf: (event: Booking) => Uint32Array,
+  rowOf: (event: ModelBooking) => Uint32Array,
 ): Uint32Array {
   const words = new Uint32Array(events.length * rowWords);
   events.forEach((event, i) => {

@@ -42,7 +42,7 @@ export class MemoryBooks {
   readonly #rows = new Map<bigint, Uint32Array>();
   readonly #ids = new Map<bigint, Uint32Array>();
   readonly #inOrder: Uint32Array[] = [];
-  readonly #burnt = new Set<bigint>();
+  readonly #failedIds = new Set<bigint>();
   readonly #pendings = new Map<bigint, Uint32Array>();
   readonly #requested = new Map<bigint, Uint32Array>();
   readonly #opened = new Map<bigint, Uint32Array>();
@@ -74,8 +74,8 @@ export class MemoryBooks {
     for (const row of rowsOf(batch.transfers, TRANSFER_ROW_WORDS)) this.#addRow(row);
     for (const row of rowsOf(batch.failedIds, FAILED_ID_ROW_WORDS)) {
       const id = getWords(row, 0, 4);
-      if (this.#ids.has(id) || this.#burnt.has(id)) throw new Error(`${id} burnt twice`);
-      this.#burnt.add(id);
+      if (this.#ids.has(id) || this.#failedIds.has(id)) throw new Error(`${id} burnt twice`);
+      this.#failedIds.add(id);
     }
     for (const row of rowsOf(batch.pendings, PENDING_ROW_WORDS)) this.#setPending(row);
     for (const row of rowsOf(batch.requested, REQUESTED_ROW_WORDS)) {
@@ -119,7 +119,7 @@ export class MemoryBooks {
         .map(([at]) => this.#rows.get(at)!)
         .filter((row) => isBlocking(row)),
       lastRowTimestamp: this.#lastRowTimestamp,
-      maxTransferId: idWords(maxOf([...this.#ids.keys(), ...this.#burnt])),
+      maxTransferId: idWords(maxOf([...this.#ids.keys(), ...this.#failedIds])),
       transferCount: this.#rows.size,
     };
   }
@@ -129,7 +129,7 @@ export class MemoryBooks {
     return rowsOf(ids, 4).map((words) => {
       const id = getWords(words, 0, 4);
       const row = this.#ids.get(id);
-      if (row === undefined) return this.#burnt.has(id) ? 'burnt' : null;
+      if (row === undefined) return this.#failedIds.has(id) ? 'burnt' : null;
       return this.#withState(row);
     });
   }
@@ -137,7 +137,7 @@ export class MemoryBooks {
   /** Returns at most `limit` ids after `id`, including failed ids: ascending, 4 words each. */
   idsAfter(id: Uint32Array | null, limit: number): Uint32Array {
     const after = id === null ? -1n : getWords(id, 0, 4);
-    const ids = [...this.#ids.keys(), ...this.#burnt].filter((known) => known > after);
+    const ids = [...this.#ids.keys(), ...this.#failedIds].filter((known) => known > after);
     ids.sort((a, b) => (a < b ? -1 : 1));
     return Uint32Array.from(ids.slice(0, limit).flatMap((known) => [...idWords(known)]));
   }
@@ -176,7 +176,7 @@ export class MemoryBooks {
     this.#inOrder.push(row);
     if (!hasOwnId(row)) return;
     const id = getWords(row, 0, 4);
-    if (this.#ids.has(id) || this.#burnt.has(id)) throw new Error(`a second row of ${id}`);
+    if (this.#ids.has(id) || this.#failedIds.has(id)) throw new Error(`a second row of ${id}`);
     this.#ids.set(id, row);
   }
 

@@ -1,6 +1,6 @@
 import type { TransferFields } from '../model/fields.ts';
 import type { ModelLedger } from '../model/ledger.ts';
-import type { Pending } from '../model/state.ts';
+import type { ModelPending } from '../model/state.ts';
 import type { Random } from './random.ts';
 
 /**
@@ -15,8 +15,8 @@ export class Pool {
   /** Timestamp of the request's first event. */
   readonly now: bigint;
   readonly newId: () => bigint;
-  #pendings: readonly Pending[] | null = null;
-  #open: readonly Pending[] | null = null;
+  #pendings: readonly ModelPending[] | null = null;
+  #open: readonly ModelPending[] | null = null;
   #stored: readonly TransferFields[] | null = null;
   #lastAccountTime: bigint | null = null;
   #known: readonly bigint[] | null = null;
@@ -49,12 +49,12 @@ export class Pool {
     return this.#stored;
   }
 
-  anyPending(): Pending | undefined {
+  anyPending(): ModelPending | undefined {
     this.#pendings ??= [...this.ledger.pendings.values()];
     return this.#pendings.length === 0 ? undefined : this.random.pick(this.#pendings);
   }
 
-  openPending(): Pending | undefined {
+  openPending(): ModelPending | undefined {
     this.#open ??= [...this.ledger.pendings.values()].filter(({ state }) => state === 'pending');
     return this.#open.length === 0 ? undefined : this.random.pick(this.#open);
   }

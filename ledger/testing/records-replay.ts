@@ -33,25 +33,25 @@ export class RecordsReplay {
   }
 
   #move(kind: number, kindWord: number, record: TransferFields): void {
-    const leg = kindWord & 0xff;
+    const rowKind = kindWord & 0xff;
     const startsAtCredit = (record.flags & TransferFlag.balancingCredit) !== 0;
     const heldAt = startsAtCredit ? RowKind.creditSide : RowKind.debitSide;
     const hadHold =
-      leg === heldAt && (kindWord & RowKindFlag.chained) === 0 && !isEarmarked(record.flags);
+      rowKind === heldAt && (kindWord & RowKindFlag.chained) === 0 && !isEarmarked(record.flags);
     const [pending, posted] =
-      kind === RECORD_KIND.remainder ? [-1, 0] : effectOf(leg, record.flags, hadHold);
+      kind === RECORD_KIND.remainder ? [-1, 0] : effectOf(rowKind, record.flags, hadHold);
     const clearing =
       2n ** 128n -
       2n ** 64n +
       ((BigInt(record.ledger) << 32n) | (BigInt(kindWord >>> 16) << 16n)) +
       BigInt(1 + ((kindWord >>> 9) & 127));
-    const isHold = leg === RowKind.reservation || leg === RowKind.release;
+    const isHold = rowKind === RowKind.reservation || rowKind === RowKind.release;
     const clearsDebit = isHold
       ? startsAtCredit
-      : leg === RowKind.creditSide || leg === RowKind.creditSideExpiry;
+      : rowKind === RowKind.creditSide || rowKind === RowKind.creditSideExpiry;
     const clearsCredit = isHold
       ? !startsAtCredit
-      : leg === RowKind.debitSide || leg === RowKind.debitSideExpiry;
+      : rowKind === RowKind.debitSide || rowKind === RowKind.debitSideExpiry;
     const [dp, dc, cp, cc] = [
       BigInt(pending) * record.amount,
       BigInt(posted) * record.amount,
@@ -77,9 +77,9 @@ function isEarmarked(flags: number): boolean {
   return (flags & TransferFlag.imported) !== 0 || (flags & both) === both;
 }
 
-function effectOf(leg: number, flags: number, hadHold: boolean): Effect {
-  if (leg === RowKind.reservation) return [1, 0];
-  if (leg > RowKind.reservation) return [-1, 0];
+function effectOf(rowKind: number, flags: number, hadHold: boolean): Effect {
+  if (rowKind === RowKind.reservation) return [1, 0];
+  if (rowKind > RowKind.reservation) return [-1, 0];
   if ((flags & TransferFlag.postPendingTransfer) !== 0) return [-1, 1];
   if ((flags & TransferFlag.voidPendingTransfer) !== 0) return [-1, 0];
   const given = hadHold ? -1 : 0;

@@ -1,7 +1,7 @@
 import type { NewTransfer, TransferResult } from '../../client/index.ts';
 
 /** An acknowledged transfer with its booking timestamp, which every later response must repeat. */
-export interface Acknowledged {
+export interface AckedTransfer {
   readonly transfer: NewTransfer;
   readonly timestamp: bigint;
 }
@@ -11,7 +11,7 @@ export interface Acknowledged {
  */
 export class ClientResults {
   /** Acknowledged transfers by id, in the order in which their responses arrived. */
-  readonly acknowledged = new Map<bigint, Acknowledged>();
+  readonly acknowledged = new Map<bigint, AckedTransfer>();
   /** Ids of the transfers that the ledger refused with a final status. */
   readonly refused = new Set<bigint>();
   /** Total debits and credits of the acknowledged transfers, by account id. */

@@ -143,7 +143,7 @@ export async function planCluster(options: LocalClusterPlanOptions): Promise<Ser
       units,
       ...(cluster.spareUnits !== undefined && { spareUnits: cluster.spareUnits }),
       ...(cluster.ledgers !== undefined && { ledgers: cluster.ledgers }),
-      links: linksOf(zones, options.grows === true),
+      links: linkDelays(zones, options.grows === true),
       ...(tls && { tls: { ...tlsFilesIn(certs, certNameOf(id)), plaintext: 'loopback' } }),
       ...(administrators.length > 0 && {
         access: { administrators: administrators.map((name) => `cert:${name}`) },
@@ -204,7 +204,7 @@ export function httpUrlOf({ config }: ServerPlan): string {
  * Returns the emulated network delays between `zones`. With `grows`, they begin with a wildcard
  * rule for the inter-city delay, because a configuration can't name zones that join later.
  */
-export function linksOf(zones: Parameters<typeof cityLinks>[0], grows: boolean): LinkRule[] {
+export function linkDelays(zones: Parameters<typeof cityLinks>[0], grows: boolean): LinkRule[] {
   const far = grows ? [{ from: '*', to: '*', delayMs: REMOTE_DELAY_MS }] : [];
   return [...far, ...cityLinks(zones)];
 }

@@ -5,7 +5,7 @@ import type { ConfigInput } from '../../server/system/config/schema.ts';
 import { certNameOf, tlsFilesIn } from '../../server/system/tls/names.ts';
 import { certsFolderOf, writeCertificates } from '../../tools/local/certificates.ts';
 import { serverFolderOf, writeConfig } from '../../tools/local/cluster-folder.ts';
-import { linksOf, type ServerPlan } from './cluster-plan.ts';
+import { linkDelays, type ServerPlan } from './cluster-plan.ts';
 import { freePorts } from './free-ports.ts';
 
 /** Two zones that extend the default three to five zones in three cities. */
@@ -47,7 +47,7 @@ export async function planJoiners(
       dataDir: join(folder, 'data'),
       zones,
       servers: [...shared.servers, ...rows],
-      links: linksOf(zones, true),
+      links: linkDelays(zones, true),
       ...(tls && { tls: { ...tls, ...tlsFilesIn(certs, certNameOf(id)) } }),
       ...(consoleListen !== undefined && { consoleListen: `127.0.0.1:${free[4 * i + 3]}` }),
       ...(shared.drill && { controlPort }),

@@ -1,4 +1,4 @@
-import type { Book } from '../../tools/migrate/book/book.ts';
+import type { BankFile } from '../../tools/migrate/book/book.ts';
 import { parseBook, readBook } from '../../tools/migrate/book/csv.ts';
 import { generateBook } from '../../tools/migrate/generate/generate.ts';
 import { compareBalances, expectedBalances } from '../../tools/migrate/replay/balances.ts';
@@ -21,7 +21,7 @@ export interface ExpectedBalances {
 }
 
 export interface DemoInput {
-  readonly book: Book;
+  readonly book: BankFile;
   /**
    * The balance statistics that a correct ledger must produce, computed by adding up the file's
    * amounts.
@@ -39,7 +39,7 @@ export async function readDemoInput(
   return { book, expected: { balancesExact, balanceOffMax: Number(balanceOffMax) } };
 }
 
-function generated(): Book {
+function generated(): BankFile {
   const text = [...generateBook({ seed: GENERATED_SEED, rows: GENERATED_ROWS })].join('');
   return parseBook('generated book', Buffer.from(text));
 }

@@ -3,10 +3,10 @@ import type { EvenkeelClient } from '../../client/index.ts';
 import type { BookRow } from '../../tools/migrate/book/book.ts';
 import { compareBalances } from '../../tools/migrate/replay/balances.ts';
 import { bookThrough, openAccounts } from '../../tools/migrate/replay/open.ts';
-import type { Clock, ReplayRate } from '../../tools/migrate/replay/pacer.ts';
+import type { PacerClock, ReplayRate } from '../../tools/migrate/replay/pacer.ts';
 import { replayBook } from '../../tools/migrate/replay/replay-book.ts';
 import { ThroughputLog } from '../../tools/migrate/replay/window.ts';
-import type { Progress } from '../../tools/terminal/progress.ts';
+import type { ProgressLine } from '../../tools/terminal/progress.ts';
 import { checkBooks } from '../checks/check-books.ts';
 import { ServerViews } from '../checks/views.ts';
 import { clientsOf } from '../cluster/clients.ts';
@@ -22,7 +22,7 @@ export interface DemoOptions {
   readonly dataDir: string;
   /** The command that starts a server. */
   readonly command: readonly string[];
-  readonly progress: Progress;
+  readonly progress: ProgressLine;
   readonly signal: AbortSignal;
 }
 
@@ -77,7 +77,7 @@ const CONSOLE_SERVER = 3;
 const KILL_AT = 0.4;
 const RESTART_AT = 0.7;
 
-const clock: Clock = { nowMs: () => performance.now(), sleep: (ms) => sleep(ms) };
+const clock: PacerClock = { nowMs: () => performance.now(), sleep: (ms) => sleep(ms) };
 
 /**
  * Runs the demo: books a bank's transaction file on three local zones, kills and restarts one zone

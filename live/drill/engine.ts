@@ -19,7 +19,7 @@ import { type WithClusterOptions, withCluster } from '../cluster/with-cluster.ts
 import { LiveFaults } from './faults.ts';
 import { watchView } from './leadership.ts';
 import { LiveLoad, type LoadSetup } from './load.ts';
-import { ZoneDrainer } from './operator.ts';
+import { LiveDrainer } from './operator.ts';
 import { LivePromotion } from './promotion.ts';
 
 export const NO_SERVER_BREAKS = 'no server breaks';
@@ -73,7 +73,7 @@ export class DrillEngine {
   readonly cluster: LocalCluster;
   readonly views: ServerViews;
   readonly load: LiveLoad;
-  readonly operator: ZoneDrainer;
+  readonly operator: LiveDrainer;
   readonly faults: LiveFaults;
   readonly promotion: LivePromotion;
   readonly findings: Finding[] = [];
@@ -94,7 +94,7 @@ export class DrillEngine {
       if (view.serverId !== this.promotion.successor?.id) watchView(this.#watch, view, pid);
     });
     this.load = new LiveLoad(cluster, setup, client, nowMs);
-    this.operator = new ZoneDrainer(client);
+    this.operator = new LiveDrainer(client);
     this.promotion = new LivePromotion({
       cluster,
       farServer: farServerOf(topology, farCity)!,

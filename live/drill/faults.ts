@@ -5,14 +5,14 @@ import type { ActiveFault } from '../../sim/plan/apply/active.ts';
 import type { Fault, PromoteFault } from '../../sim/plan/faults.ts';
 import { isAdminOp } from '../../sim/plan/faults.ts';
 import type { FaultRecord, TimedFault } from '../../sim/plan/plan.ts';
-import { linksOf, serversOf, unitsLedBy } from '../../sim/plan/targets.ts';
+import { faultLinks, serversOf, unitsLedBy } from '../../sim/plan/targets.ts';
 import { faultText } from '../../sim/plan/text.ts';
 import type { ServerViews } from '../checks/views.ts';
 import type { LinkCount, LocalCluster } from '../cluster/local-cluster.ts';
 import { until } from '../until.ts';
 import { leadershipOf } from './leadership.ts';
 import { effectsBetween, linkRulesOf } from './links.ts';
-import type { ZoneDrainer } from './operator.ts';
+import type { LiveDrainer } from './operator.ts';
 import { ProcessFaults } from './processes.ts';
 import type { LivePromotion } from './promotion.ts';
 
@@ -56,7 +56,7 @@ export interface LiveFaultsOptions {
   readonly cluster: LocalCluster;
   readonly topology: Topology;
   readonly views: ServerViews;
-  readonly operator: ZoneDrainer;
+  readonly operator: LiveDrainer;
   readonly promotion: LivePromotion;
   /** Returns the time since the load started. */
   nowMs(): number;
@@ -194,7 +194,7 @@ export class LiveFaults {
     const fault: StartedFault = {
       what,
       servers,
-      links: 'from' in what ? linksOf(roles, what) : [],
+      links: 'from' in what ? faultLinks(roles, what) : [],
       atMs: this.#options.nowMs(),
       unitsHit: unitsLedBy(roles, servers),
       countsBefore,

@@ -1,14 +1,14 @@
 import type { Topology } from '../../client/index.ts';
 import type { PlacementTopology } from '../../server/core/topology.ts';
 import type { SafetyWatch } from '../../sim/check/index.ts';
-import type { ClusterView } from '../../sim/plan/targets.ts';
+import type { TargetCluster } from '../../sim/plan/targets.ts';
 import type { ServerViews } from '../checks/views.ts';
 
 /**
  * Returns which server currently leads which unit, in the form that the simulator uses to resolve a
  * fault's target, such as "the leader of unit 1".
  */
-export function leadershipOf(topology: PlacementTopology, views: ServerViews): ClusterView {
+export function leadershipOf(topology: PlacementTopology, views: ServerViews): TargetCluster {
   return {
     topology,
     hosts: topology.servers.map(({ id, zone }) => {

@@ -13,7 +13,7 @@ import { CODE, LEDGER, LoadAccounts } from '../../sim/load/accounts.ts';
 import type { Arrivals } from '../../sim/load/arrivals.ts';
 import { STATEMENT_ROWS } from '../../sim/load/calls.ts';
 import { nearestFirst } from '../../sim/load/load.ts';
-import type { PromotionNotice } from '../../sim/load/promotion-cutover.ts';
+import type { CutoverNotice } from '../../sim/load/promotion-cutover.ts';
 import type { LoadReadResult } from '../../sim/load/read-results.ts';
 import { isServed, Outcome } from '../../sim/load/request-log.ts';
 import {
@@ -30,7 +30,7 @@ import type { ClientResults } from '../checks/client-results.ts';
 import { RestartableClient } from '../cluster/clients.ts';
 import type { LocalCluster } from '../cluster/local-cluster.ts';
 import { Resender } from './resender.ts';
-import { accountsOf, seenAccount, seenTransfer, transfersOf } from './wire.ts';
+import { seenAccount, seenTransfer, toNewAccounts, transfersOf } from './wire.ts';
 
 const STATUSES: Readonly<Record<string, number>> = TransferStatus;
 const ACCOUNTS_AT_ONCE = 4_096;
@@ -109,10 +109,10 @@ export class LiveLoad {
     const { count } = this.accounts;
     for (let from = 0; from < count; from += ACCOUNTS_AT_ONCE) {
       await this.#create(
-        accountsOf(this.accounts.records(from, Math.min(count, from + ACCOUNTS_AT_ONCE))),
+        toNewAccounts(this.accounts.records(from, Math.min(count, from + ACCOUNTS_AT_ONCE))),
       );
     }
-    await this.#create(accountsOf(this.accounts.spreadRecord()));
+    await this.#create(toNewAccounts(this.accounts.spreadRecord()));
   }
 
   async #create(accounts: readonly NewAccount[]): Promise<void> {
@@ -180,7 +180,7 @@ export class LiveLoad {
    * Prepares to resend the writes that a disaster failover may have lost. Call it after a surviving
    * server has been promoted to found the new cluster, and before that server starts.
    */
-  onPromoted(promised: PromotionNotice): void {
+  onPromoted(promised: CutoverNotice): void {
     const send = (request: NewRequest) => this.#add(request, this.#nowMs());
     const resending = new Resender(this.requests, promised, this.#clients.length, send);
     this.resending = resending;

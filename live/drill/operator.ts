@@ -8,7 +8,7 @@ const RETRY_MS = 500;
  * Plays the operator in a drill: drains and restores zones, retrying until exactly the wanted zones
  * are drained.
  */
-export class ZoneDrainer {
+export class LiveDrainer {
   readonly client: EvenkeelClient;
   #wanted: readonly string[] = [];
   readonly #drained = new Set<string>();

@@ -1,7 +1,7 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { createInterface } from 'node:readline';
-import type { PromotionNotice } from '../../sim/load/promotion-cutover.ts';
+import type { CutoverNotice } from '../../sim/load/promotion-cutover.ts';
 import type { PromoteFault } from '../../sim/plan/faults.ts';
 import { configFileOf } from '../../tools/local/cluster-folder.ts';
 import type { LocalCluster } from '../cluster/local-cluster.ts';
@@ -38,7 +38,7 @@ export interface LivePromotionOptions {
   readonly command: readonly string[];
   readonly nowMs: () => number;
   /** Called when the promoted server's files are written, before its process starts. */
-  readonly onPromoted: (promised: PromotionNotice) => Promise<void>;
+  readonly onPromoted: (promised: CutoverNotice) => Promise<void>;
   readonly onServing: (successor: LocalServer) => void;
 }
 

@@ -1,4 +1,4 @@
-import { PromotionCutover, type PromotionNotice } from '../../sim/load/promotion-cutover.ts';
+import { type CutoverNotice, PromotionCutover } from '../../sim/load/promotion-cutover.ts';
 import type { LoadReadResult } from '../../sim/load/read-results.ts';
 import type { NewRequest, RequestTable } from '../../sim/load/requests.ts';
 
@@ -23,7 +23,7 @@ export class Resender {
    */
   constructor(
     requests: RequestTable,
-    promised: PromotionNotice,
+    promised: CutoverNotice,
     clients: number,
     send: (request: NewRequest) => void,
   ) {

@@ -18,13 +18,13 @@ import { isAboutCities, type RunPlan } from '../../sim/plan/plan.ts';
 import type { PromotionSummary, RunRecord } from '../../sim/run/record.ts';
 import { Random } from '../../sim/world/random.ts';
 import { unitPlacements } from '../../tools/cluster/unit-placements.ts';
-import type { Progress } from '../../tools/terminal/progress.ts';
+import type { ProgressLine } from '../../tools/terminal/progress.ts';
 import { until } from '../until.ts';
 import { checkRecomputed, LiveBooks, RECOMPUTED } from './books.ts';
 import { type DrillEngine, type EngineOptions, NO_SERVER_BREAKS, withEngine } from './engine.ts';
 import { checkIdempotency, SAME_ANSWER } from './idempotency.ts';
 import { readLogs, replayEvents, type ServerEvent } from './logs.ts';
-import { settle, unsettledUnits } from './settle.ts';
+import { awaitRecovery, unsettledUnits } from './settle.ts';
 
 const LEADERS_MS_MAX = 600_000;
 const POLL_MS = 50;
@@ -53,7 +53,7 @@ const NO_LOSS = { lost: 0, rpoMs: 0, refusedAgain: 0, twoBanksMs: 0 };
 type Proofs = Pick<RunRecord, 'acknowledged' | 'money' | 'cities'>;
 
 export interface LiveOptions extends Omit<EngineOptions, 'onWait'> {
-  readonly progress: Progress;
+  readonly progress: ProgressLine;
   /**
    * URL of the bucket that breaks ties between two cities (the arbiter), for a plan that has one.
    */
@@ -80,12 +80,12 @@ export function runLive(
 class LiveRun {
   readonly #plan: RunPlan;
   readonly #engine: DrillEngine;
-  readonly #progress: Progress;
+  readonly #progress: ProgressLine;
   readonly #healing = new AbortController();
   readonly #ended: ServerEvent[] = [];
   #startEpochMs = Number.NaN;
 
-  constructor(plan: RunPlan, engine: DrillEngine, progress: Progress) {
+  constructor(plan: RunPlan, engine: DrillEngine, progress: ProgressLine) {
     this.#plan = plan;
     this.#engine = engine;
     this.#progress = progress;
@@ -102,7 +102,7 @@ class LiveRun {
       'settling: waiting until all servers run, all requests are answered, leaders are back in their zones and books agree',
     );
     await this.#awaitSwitchover();
-    this.#engine.recordCheck(LIVENESS, await settle(this.#engine));
+    this.#engine.recordCheck(LIVENESS, await awaitRecovery(this.#engine));
     this.#progress.step('comparing all that was acknowledged with the books of every server');
     const proofs = await this.#checkBooks();
     this.#checkReported();
@@ -170,9 +170,9 @@ class LiveRun {
     const { load, findings } = this.#engine;
     const { resending, readings, requests } = load;
     if (resending === null) return;
-    findings.push(...(await settle(this.#engine, ['fenced'])).findings);
+    findings.push(...(await awaitRecovery(this.#engine, ['fenced'])).findings);
     await load.callOnce();
-    findings.push(...(await settle(this.#engine, ['followed'])).findings);
+    findings.push(...(await awaitRecovery(this.#engine, ['followed'])).findings);
     const answeredNs = (row: number) =>
       BigInt(this.#startEpochMs + Math.ceil(requests.answeredMs[row]!) + 1) * 1_000_000n;
     let kept = 0;
@@ -254,7 +254,7 @@ class LiveRun {
       } finally {
         books.close();
       }
-      await settle(this.#engine);
+      await awaitRecovery(this.#engine);
     }
   }
 

@@ -36,7 +36,7 @@ export type SettleGoal = (typeof GOALS)[number] | 'fenced' | 'followed';
  * each that times out. The goals about leaders and equal replicas ('led', 'home', 'equal') need
  * `run.views.poll` to be running.
  */
-export async function settle(
+export async function awaitRecovery(
   run: DrillEngine,
   goals: readonly SettleGoal[] = GOALS,
 ): Promise<CheckResult> {

@@ -5,7 +5,7 @@ import { AccountWord, PendingState, RECORD_WORDS, TransferWord } from '../../led
 import type { SeenAccount, SeenTransfer } from '../../sim/load/read-results.ts';
 
 /** Converts the simulator's packed account records into the client's `NewAccount` objects. */
-export function accountsOf(words: Uint32Array): NewAccount[] {
+export function toNewAccounts(words: Uint32Array): NewAccount[] {
   return recordsOf(words).map((at) => ({
     id: u128At(words, at + AccountWord.id),
     ledger: words[at + AccountWord.ledger]!,

@@ -87,7 +87,7 @@ export function borrowerAccountId(ledger: number, party: bigint, code: number): 
  * institution's secret.
  */
 export function spareAccountId(usualId: bigint, key: number): bigint {
-  const lowest = (BigInt(key) << 32n) | BigInt(lowestWord(SPARE_TAG, endOf(usualId)));
+  const lowest = (BigInt(key) << 32n) | BigInt(lowestWord(SPARE_TAG, idSuffix(usualId)));
   return ((usualId >> 64n) << 64n) | lowest;
 }
 
@@ -132,7 +132,7 @@ export function siblingId(id: bigint, code: number): bigint {
  * or else null.
  */
 export function bankCodeOf(id: bigint, ledger: number): number | null {
-  const end = endOf(id);
+  const end = idSuffix(id);
   if (!hasIdEnd(id, end)) return hasBankId(id, ledger, end) ? end : null;
   return id >> 64n === SPREAD_PARTY || CUSTOMER_ENDS.has(end) ? end : null;
 }
@@ -143,7 +143,7 @@ export function bankCodeOf(id: bigint, ledger: number): number | null {
  */
 export function customerOfId(id: bigint, ledger: number): bigint | null {
   const party = id >> 64n;
-  return hasBankId(id, ledger, endOf(id)) && party > 0n && party < SPREAD_PARTY ? party : null;
+  return hasBankId(id, ledger, idSuffix(id)) && party > 0n && party < SPREAD_PARTY ? party : null;
 }
 
 export function isDepositId(id: bigint): boolean {
@@ -179,7 +179,7 @@ export function hasDerivedForm(id: bigint): boolean {
 }
 
 /** Returns the lowest 16 bits of an id, which are the account code in most of the bank's ids. */
-export function endOf(id: bigint): number {
+export function idSuffix(id: bigint): number {
   return Number(BigInt.asUintN(16, id));
 }
 

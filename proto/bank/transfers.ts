@@ -14,7 +14,7 @@ import {
 } from './codes.ts';
 import { bankCodeOf, isReservedId } from './ids.ts';
 
-export interface TransferFields {
+export interface BankTransferFields {
   readonly debitAccountId: bigint;
   readonly creditAccountId: bigint;
   readonly amount: bigint;
@@ -33,7 +33,7 @@ export interface TransferFields {
 type Form = readonly [
   debit: number,
   credit: number | null,
-  fits: (transfer: TransferFields) => boolean,
+  fits: (transfer: BankTransferFields) => boolean,
 ];
 
 const { LINKED, NOTED, BALANCING_DEBIT, OVERDRAWING } = TransferFlag;
@@ -107,7 +107,7 @@ const MEMBER_CODES: readonly number[] = [
  * matches in all fields one of the few patterns that the bank books between other accounts. In a
  * reserved ledger only the bank can book such a transfer.
  */
-export function isBanksTransfer(transfer: TransferFields): boolean {
+export function isBanksTransfer(transfer: BankTransferFields): boolean {
   const { debitAccountId, creditAccountId, ledger, code, userData64 } = transfer;
   if (isReservedId(debitAccountId) || isReservedId(creditAccountId)) return true;
   const forms = OPEN_FORMS.get(code);
@@ -131,7 +131,7 @@ export function hasOpenForm(code: number): boolean {
  * Returns the id of the loan order to which a transfer refers, or null. Every transfer that carries
  * a copy of an order's note has this reference, except the first, whose own id is the order's.
  */
-export function orderIdOf(transfer: TransferFields): bigint | null {
+export function orderIdOf(transfer: BankTransferFields): bigint | null {
   const { debitAccountId, creditAccountId, ledger, code, userData128 } = transfer;
   if (userData128 === 0n || !MEMBER_CODES.includes(code) || !isBanksTransfer(transfer)) return null;
   // Another program may pay into a credit line from one of its own accounts.
@@ -142,7 +142,7 @@ export function orderIdOf(transfer: TransferFields): bigint | null {
 }
 
 /** Whether a transfer can be the first of a loan order, whose id is the order's id. */
-export function mayBeginOrder(transfer: TransferFields): boolean {
+export function mayBeginOrder(transfer: BankTransferFields): boolean {
   return isBanksTransfer(transfer) && orderIdOf(transfer) === null;
 }
 
@@ -150,7 +150,7 @@ export function mayBeginOrder(transfer: TransferFields): boolean {
  * Whether a transfer has the fields of a credit-line order's first transfer: linked to the version
  * record after it, and with an amount of 0 or all that is offered (`userData128`).
  */
-function isHead(transfer: TransferFields): boolean {
+function isHead(transfer: BankTransferFields): boolean {
   const { amount, code, userData128, userData64 } = transfer;
   return (
     flagsOf(transfer) === LINKED &&
@@ -160,7 +160,7 @@ function isHead(transfer: TransferFields): boolean {
   );
 }
 
-function isMember(transfer: TransferFields): boolean {
+function isMember(transfer: BankTransferFields): boolean {
   return (flagsOf(transfer) & ~(LINKED | OVERDRAWING)) === 0 && transfer.userData128 !== 0n;
 }
 
@@ -168,7 +168,7 @@ function isMember(transfer: TransferFields): boolean {
  * Whether a transfer has the fields of the bank's transfers on a deposit: exactly one of the
  * `flags` values, the deposit's number in `userData64`, and no other user data.
  */
-function isOfDeposit(transfer: TransferFields, ...flags: readonly number[]): boolean {
+function isOfDeposit(transfer: BankTransferFields, ...flags: readonly number[]): boolean {
   const { debitAccountId, creditAccountId, userData128, userData64, userData32 } = transfer;
   const isOwnMoney =
     transfer.code === TransferCode.penalty || debitAccountId >> 64n === creditAccountId >> 64n;
@@ -181,6 +181,6 @@ function isOfDeposit(transfer: TransferFields, ...flags: readonly number[]): boo
   );
 }
 
-function flagsOf({ flags }: TransferFields): number {
+function flagsOf({ flags }: BankTransferFields): number {
   return flags & ~NOTED;
 }

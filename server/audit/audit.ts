@@ -8,7 +8,7 @@ import type { ServerConfig } from '../system/config/config.ts';
 import { type ServerRow, serversOf } from '../system/config/servers.ts';
 import { ElsewhereError } from '../system/net/elsewhere.ts';
 import type { AuditCalls } from './calls.ts';
-import { Exports } from './export/exports.ts';
+import { AuditExports } from './export/exports.ts';
 import { LedgersFile } from './export/ledgers-file.ts';
 import type { LogsLocation } from './export/open-logs.ts';
 import type { LogProgress } from './log/progress.ts';
@@ -75,7 +75,7 @@ type Core = Pick<
 export class Audit {
   readonly thread: AuditThread;
   readonly otherKeys: OtherKeys;
-  readonly exports: Exports;
+  readonly exports: AuditExports;
   readonly #core: Core;
   readonly #place: LogsLocation;
   readonly #log: LogLine;
@@ -184,7 +184,7 @@ export class Audit {
       calls,
       log,
     });
-    this.exports = new Exports({
+    this.exports = new AuditExports({
       config,
       place: this.#place,
       core,

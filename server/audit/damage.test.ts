@@ -15,7 +15,7 @@ import { afterAll, describe, expect, it, onTestFinished, vi } from 'vitest';
 import type { BundlePart, BundleRequest } from '../../ledger/audit/bundle/request.ts';
 import type { AuditCursor } from '../../ledger/audit/source.ts';
 import { booksFile } from '../books/file/connection.ts';
-import { DAMAGES, type Damage, damagePage } from '../books/file/page-damage.ts';
+import { DAMAGES, type DamageKind, damagePage } from '../books/file/page-damage.ts';
 import { exportBundle } from './export/bundle.ts';
 import type { ClusterLogs } from './export/cluster-logs.ts';
 import { reportCorruption, requestLocal } from './export/local-replica.ts';
@@ -230,7 +230,7 @@ function started(checkMs = CHECK_MS): Server {
 }
 
 /** Damages a page of a table or of the WAL, and tells what came of it. */
-function outcomeOf(log: number, table: string, kind: Damage, round: number): string {
+function outcomeOf(log: number, table: string, kind: DamageKind, round: number): string {
   const below = drawing(`${log} ${table} ${kind} ${round}`);
   const running = new Server(past[EPOCH - 1]).start().follow(EPOCH);
   const end = table === 'WAL' ? '-wal' : '';

@@ -6,7 +6,7 @@ import type { CosignedHead, LogHead } from './signing/cosignature.ts';
 import { logOfOrigin } from './signing/keys.ts';
 import type { AuditThread } from './thread/audit-thread.ts';
 
-export interface RoundsOptions {
+export interface SigningRoundsOptions {
   readonly zone: string;
   readonly checkpointMs: number;
   readonly thread: Pick<AuditThread, 'ask' | 'progress'>;
@@ -51,7 +51,7 @@ const FAR_CITY_MS = 400;
  * another city is tried first for these: what it has cosigned survives the loss of this city.
  */
 export class SigningRounds {
-  readonly #options: RoundsOptions;
+  readonly #options: SigningRoundsOptions;
   #timer: NodeJS.Timeout;
   #running: Promise<void> | null = null;
   #isClosed = false;
@@ -66,7 +66,7 @@ export class SigningRounds {
   readonly #waiting = new Map<number, LogHead>();
   #problem = '';
 
-  constructor(options: RoundsOptions) {
+  constructor(options: SigningRoundsOptions) {
     this.#options = options;
     this.#timer = setTimeout(() => this.#run(), options.checkpointMs);
   }

@@ -9,13 +9,13 @@ import { DrillView } from './drill/view.ts';
 import { html, type Markup } from './parts/html.ts';
 import { heading, problem } from './parts/widgets.ts';
 import { isLive, newestEpochOf, type Route, routeOf, TABS, viewOf } from './routes.ts';
-import type { Format } from './text/format.ts';
+import type { Formatter } from './text/format.ts';
 import { emptyBanner, outageBanner } from './views/banner.ts';
 import { IdentityView } from './views/identity.ts';
 import { useNewSignIn } from './views/sign-in.ts';
 
 interface Props {
-  readonly format: Format;
+  readonly format: Formatter;
   /**
    * The host:port of each server's console that the page's Content Security Policy allows it to
    * call.

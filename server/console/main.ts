@@ -1,8 +1,8 @@
 import { h, render } from 'preact';
 import { App } from './app.ts';
-import { Format } from './text/format.ts';
+import { Formatter } from './text/format.ts';
 
 const addresses = (document.body.dataset.consoles ?? '').split(' ').filter(Boolean);
 const root = document.body.appendChild(document.createElement('div'));
 const isProxied = 'proxied' in document.body.dataset;
-render(h(App, { format: new Format(navigator.languages), addresses, isProxied }), root);
+render(h(App, { format: new Formatter(navigator.languages), addresses, isProxied }), root);

@@ -41,11 +41,11 @@ export type UnitCounts = Pick<Topology, 'units' | 'spareUnits'>;
 export const REPLICAS_BY_DEFAULT = 3;
 
 /** The failure domain whose loss a committed entry survives. */
-export type Survives = 'zone' | 'city';
+export type FailureDomain = 'zone' | 'city';
 
 /** Which servers hold each unit, and which failure a commit must survive. */
 export interface Layout {
-  readonly survives: Survives;
+  readonly survives: FailureDomain;
   /** The full replicas: at most 2 servers that hold every unit, as non-voters where necessary. */
   readonly keepers: readonly ServerId[];
   /** The servers of each placed unit. A unit without a placement is on all servers. */
@@ -75,7 +75,7 @@ export interface ArbiterSetting {
    * bucket of the new tie-breaker (no `url` removes it). It waits until no Raft group can use a
    * permission of the current tie-breaker to commit in one city.
    */
-  readonly next?: { readonly survives: Survives; readonly url?: string };
+  readonly next?: { readonly survives: FailureDomain; readonly url?: string };
 }
 
 const RECORDS_PER_GENERATION = 2 ** 28;
@@ -281,13 +281,13 @@ export function isRemote(topology: PlacementTopology, server: ServerId): boolean
 }
 
 /** A server's zone and city. */
-export interface Site {
+export interface ServerSite {
   readonly zone: string;
   readonly city: string;
 }
 
 /** Returns a server's zone and city, also for a removed server, or undefined for an unknown one. */
-export type SiteOf = (server: ServerId) => Site | undefined;
+export type SiteOf = (server: ServerId) => ServerSite | undefined;
 
 /** Returns a look-up of servers' zones and cities that knows only current members. */
 export function sitesOf(topology: Pick<Topology, 'zones' | 'servers'>): SiteOf {

@@ -60,7 +60,7 @@ describe('a crash', () => {
   describe('of books that lose unsynced commits', () => {
     let maker: WriteBatchMaker;
     const commit = () => {
-      books.commit(maker.next({ accounts: 2, transfers: 3, burnt: 1 }), () => {});
+      books.commit(maker.next({ accounts: 2, transfers: 3, failedIds: 1 }), () => {});
       waiting.shift()!();
       const { index, digest, transferCount } = books.load();
       return { index, digest, transferCount };
@@ -130,6 +130,6 @@ test('a commit is timed by its size in bytes', () => {
   const metered: number[] = [];
   const books = new SimulatedBooks(1, (bytes) => metered.push(bytes));
   const maker = new WriteBatchMaker(1, { mix: 'plain' });
-  books.commit(maker.next({ accounts: 3, transfers: 3, burnt: 1 }), () => {});
+  books.commit(maker.next({ accounts: 3, transfers: 3, failedIds: 1 }), () => {});
   expect(metered).toEqual([3 * 144 + 3 * 160 + 32 + 4 * 160]);
 });

@@ -11,10 +11,10 @@ import { BooksFolder } from '../books/folder.ts';
 import { CODE, LEDGER, LoadAccounts } from '../load/accounts.ts';
 import { quantile } from '../report/quantile.ts';
 import { dropFullReplica, runUntilPlaced } from '../run/cluster-setup.ts';
-import type { Costs } from '../world/costs.ts';
+import type { SimCosts } from '../world/costs.ts';
 import { EventLoop } from '../world/event-loop.ts';
 import { Random } from '../world/random.ts';
-import { hashOf } from '../world/run-hash.ts';
+import { fnv1a } from '../world/run-hash.ts';
 import { sizedOptions } from '../world/topologies.ts';
 import { World } from '../world/world.ts';
 import type { RateResult } from './knee.ts';
@@ -38,7 +38,7 @@ export interface CapacityOptions {
   /** Fraction of transfers whose accounts are in different units. */
   readonly crossings: number;
   readonly accounts: number;
-  readonly costs: Costs;
+  readonly costs: SimCosts;
   readonly warmUpMs: number;
   readonly durationMs: number;
 }
@@ -133,7 +133,7 @@ class RateProbe {
       due += perMs;
       ms += 1;
       for (; due >= 1; due -= 1) this.#request(scheduler.nowUs, startUs);
-      if (fromUs + ms * MS_US < this.#endUs) scheduler.after(MS_US, hashOf('requests'), tick);
+      if (fromUs + ms * MS_US < this.#endUs) scheduler.after(MS_US, fnv1a('requests'), tick);
     };
     tick();
   }
@@ -216,7 +216,7 @@ function newClient({ cores }: World): Client {
   let inRound: readonly ClientWork[] = [];
   return new EventLoop<ClientWork>({
     cores,
-    label: hashOf('clients'),
+    label: fnv1a('clients'),
     batchMax: Number.POSITIVE_INFINITY,
     round: (inputs) => {
       inRound = inputs;

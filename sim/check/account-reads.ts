@@ -10,7 +10,7 @@ import { type AccountVersion, versionsOf } from './account-versions.ts';
 import { analysisOf } from './analysis.ts';
 import { type CheckedHistory, type Checker, checkResult } from './checker.ts';
 import type { RunHistory } from './run-history.ts';
-import { accountText, idText, spanText } from './serial/explain.ts';
+import { accountText, idLabel, spanText } from './serial/explain.ts';
 import type { TimeSpan } from './serial/history.ts';
 import { acknowledgedMs, namesAny } from './transactions.ts';
 
@@ -68,7 +68,7 @@ export const readsMatchBooks: Checker<CheckedHistory> = {
         (version, i) => i > 0 && breaksLimit(account, states[i - 1]!, version),
       );
       if (beyond !== undefined)
-        wrong.push(`after ${idText(beyond.row!.id)} ${accountText({ ...account, ...beyond })}`);
+        wrong.push(`after ${idLabel(beyond.row!.id)} ${accountText({ ...account, ...beyond })}`);
       wrong.push(...wrongReads(history, states, byAccount.get(account.id) ?? []));
     }
     return checkResult(this.name, accounts.length + ordinary.length, wrong);
@@ -178,7 +178,7 @@ function reasonOf(read: AccountRead, versions: readonly AccountVersion[], floor:
   const at = versions.findIndex((_, version) => shows(read, versions, version));
   if (at >= floor) return 'which has a transfer that was asked for later';
   if (at >= 0)
-    return `which lacks ${idText(versions[floor]!.row!.id)}, though that was acknowledged or read before`;
+    return `which lacks ${idLabel(versions[floor]!.row!.id)}, though that was acknowledged or read before`;
   const hadBalances = versions.some((version) => hasBalances(read.seen, version));
   return hadBalances
     ? 'with other transfers or blocks than these balances have'

@@ -2,7 +2,7 @@ import { TransferWord } from '../../ledger/layout.ts';
 import { BLOCKS, Flag, has, type TransferFields } from '../../ledger/model/fields.ts';
 import { getWords, unpackTransfer } from '../../ledger/model/unpack.ts';
 import { clearsCredit, clearsDebit, isExpiry, isTransfer } from '../../ledger/row-kind.ts';
-import type { Balances } from '../load/read-results.ts';
+import type { ReadBalances } from '../load/read-results.ts';
 import type { BookedRow } from './rows.ts';
 import type { RunHistory } from './run-history.ts';
 
@@ -10,7 +10,7 @@ import type { RunHistory } from './run-history.ts';
  * The state of an account after the transfer or expiry `row` was booked. If `row` is null, its
  * initial state.
  */
-export interface AccountVersion extends Balances {
+export interface AccountVersion extends ReadBalances {
   readonly row: BookedRow | null;
   /** The account blocks (freezes) in force. */
   readonly blocks: readonly TransferFields[];

@@ -2,7 +2,7 @@ import type { RunningLoad } from '../load/load.ts';
 import type { TrialBalances } from '../load/trial-balances.ts';
 import type { World } from '../world/world.ts';
 import type { RunTiming } from './booking-times.ts';
-import type { ClusterView } from './cluster-view.ts';
+import type { CheckedCluster } from './cluster-view.ts';
 import type { SafetyWatch } from './watch.ts';
 
 /**
@@ -28,7 +28,7 @@ export interface CheckedRun extends CheckedHistory {
  * real processes can supply it too.
  */
 export interface CheckedBooks {
-  readonly world: ClusterView;
+  readonly world: CheckedCluster;
   readonly load: Pick<RunningLoad, 'requests' | 'accounts' | 'wire'>;
 }
 

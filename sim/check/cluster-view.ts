@@ -26,7 +26,7 @@ export interface ReplicaView {
  * The part of a cluster that checks of the books need. Both a simulated `World` and the files of
  * real servers can supply it.
  */
-export interface ClusterView<Unit extends ReplicaView = ReplicaView> {
+export interface CheckedCluster<Unit extends ReplicaView = ReplicaView> {
   readonly topology: { readonly units: number };
   readonly backup?: Pick<SimulatedBackup, 'unpruned' | 'requestedTime'>;
   readonly hosts: readonly {
@@ -38,7 +38,7 @@ export interface ClusterView<Unit extends ReplicaView = ReplicaView> {
 
 /** Returns the replicas of a unit on the servers that are running. */
 export function replicasOf<Unit extends ReplicaView>(
-  { hosts }: ClusterView<Unit>,
+  { hosts }: CheckedCluster<Unit>,
   unit: number,
 ): (UnitReplica & { readonly unit: Unit })[] {
   return hosts.flatMap(({ id, server }) => {
@@ -52,13 +52,13 @@ export function replicasOf<Unit extends ReplicaView>(
  * backup if transfers may have been archived, and otherwise the replica's own.
  */
 export function allRowsOf(
-  { backup }: ClusterView,
+  { backup }: CheckedCluster,
   { unit }: UnitReplica,
 ): Pick<ReplicaView['books'], 'lookUp' | 'scan'> {
   return backup?.unpruned(unit.unit) ?? unit.books;
 }
 
-export function unitNumbers({ topology }: Pick<ClusterView, 'topology'>): number[] {
+export function unitNumbers({ topology }: Pick<CheckedCluster, 'topology'>): number[] {
   return Array.from({ length: topology.units }, (_, i) => i + 1);
 }
 

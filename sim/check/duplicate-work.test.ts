@@ -2,13 +2,13 @@ import { expect, it } from 'vitest';
 import { testPlan } from '../testing/plan.ts';
 import type { CommittedLog } from './committed-log.ts';
 import { workDoneOnce } from './duplicate-work.ts';
-import { settle } from './settle.ts';
+import { runToRecovery } from './settle.ts';
 import { loadedRun } from './testing/settled-run.ts';
 import type { SafetyWatch } from './watch.ts';
 
 it('transfers are in the log as often as clients have sent them, and no more', () => {
   const run = loadedRun(testPlan({ repeats: 0.2 }));
-  settle(run);
+  runToRecovery(run);
   const { findings, checked } = workDoneOnce.check(run);
   expect(findings).toEqual([]);
   expect(checked).toBeGreaterThan(50);

@@ -15,7 +15,7 @@ import { RequestKind } from '../load/requests.ts';
 import { testPlan } from '../testing/plan.ts';
 import type { CheckedRun } from './checker.ts';
 import { CHECKERS_OF_HISTORY } from './index.ts';
-import { settle } from './settle.ts';
+import { runToRecovery } from './settle.ts';
 import { sweepsEnd } from './sweeps.ts';
 import { loadedRun, withMembers, withReplica } from './testing/settled-run.ts';
 
@@ -23,7 +23,7 @@ let run: CheckedRun;
 
 beforeAll(() => {
   run = loadedRun(testPlan({ ...contention.load, perSecond: 200, accounts: 5 }, 1_200));
-  expect(settle(run).findings).toEqual([]);
+  expect(runToRecovery(run).findings).toEqual([]);
 });
 
 /** The result has each finding behind the name of its check. */

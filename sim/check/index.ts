@@ -33,7 +33,7 @@ import {
 export { acknowledgedProof } from './acknowledged.ts';
 export type { CheckedBooks, CheckedHistory, CheckedRun, Checker, CheckResult } from './checker.ts';
 export { moneyProofs } from './money.ts';
-export { LIVENESS, settle } from './settle.ts';
+export { LIVENESS, runToRecovery } from './settle.ts';
 export { SafetyWatch } from './watch.ts';
 export { oneLeader, termsMonotonic } from './watch-checkers.ts';
 

@@ -5,7 +5,7 @@ import { RequestKind } from '../load/requests.ts';
 import { analysisOf } from './analysis.ts';
 import { type CheckedHistory, type Checker, checkResult } from './checker.ts';
 import type { RunHistory } from './run-history.ts';
-import { idText } from './serial/explain.ts';
+import { idLabel } from './serial/explain.ts';
 import { acknowledgedMs, idsIn } from './transactions.ts';
 
 /**
@@ -39,7 +39,7 @@ export const transfersFound: Checker<CheckedHistory> = {
       for (const id of idsIn(wire.ids(requests.of[row]!))) {
         const fail = (text: string) =>
           wrong.push(
-            `client ${requests.client[row]} at ${fromMs.toFixed(1)} ms: ${idText(id)} ${text}`,
+            `client ${requests.client[row]} at ${fromMs.toFixed(1)} ms: ${idLabel(id)} ${text}`,
           );
         const ackedMs = ackTimes(history, id);
         const seen = transfers.find((transfer) => transfer.id === id);

@@ -9,7 +9,7 @@ import { analysisOf } from './analysis.ts';
 import { type CheckedHistory, type Checker, checkResult } from './checker.ts';
 import { replicasOf, unitNumbers } from './cluster-view.ts';
 import type { RunHistory } from './run-history.ts';
-import { accountText, idText } from './serial/explain.ts';
+import { accountText, idLabel } from './serial/explain.ts';
 
 const SUMS = ['debitsPending', 'debitsPosted', 'creditsPending', 'creditsPosted'] as const;
 const STATES =
@@ -78,6 +78,6 @@ function holdDiffs(history: RunHistory, ledger: ModelLedger): string[] {
     if (!isTransfer(words) || (state === PendingState.none && !ledger.pendings.has(id))) return [];
     const want =
       ledger.pendings.get(history.modelIdOf(id, unpackTransfer(words, 0)))?.state ?? 'none';
-    return state === PendingState[want] ? [] : [`${idText(id)} in unit ${unit} is not ${want}`];
+    return state === PendingState[want] ? [] : [`${idLabel(id)} in unit ${unit} is not ${want}`];
   });
 }

@@ -1,7 +1,7 @@
 import type { MoneyProof } from './checker.ts';
 import { type CheckedBooks, type Checker, type CheckResult, checkResult } from './checker.ts';
-import { type ClusterView, replicasOf, unitNumbers } from './cluster-view.ts';
-import { type BalanceSums, NO_SUMS, sumsOf, type UnitSums } from './sums.ts';
+import { type CheckedCluster, replicasOf, unitNumbers } from './cluster-view.ts';
+import { type CheckedSums, NO_SUMS, sumsOf, type UnitSums } from './sums.ts';
 
 const NAME = 'money kept';
 
@@ -33,7 +33,7 @@ export const moneyConserved: Checker<Pick<CheckedBooks, 'world'>> = {
  * Returns the debit and credit totals of each ledger in each unit, from the unit's first running
  * replica, for the run's report.
  */
-export function moneyProofs(world: ClusterView): MoneyProof[] {
+export function moneyProofs(world: CheckedCluster): MoneyProof[] {
   return unitNumbers(world).flatMap((unit) => {
     const [first] = replicasOf(world, unit);
     if (first === undefined) return [];
@@ -87,7 +87,7 @@ function unclearedPairs(units: readonly UnitBooks[]): string[] {
  * Describes how the sending unit's clearing account (`home`) differs from the receiving unit's
  * (`far`), or returns null if they match.
  */
-export function clearingMismatch(home: BalanceSums, far: BalanceSums): string | null {
+export function clearingMismatch(home: CheckedSums, far: CheckedSums): string | null {
   const pending = home.creditsPending - far.debitsPending;
   if (pending !== 0n) return `${pending} more is pending at home`;
   const posted = home.creditsPosted - far.debitsPosted;

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import type { Message } from '../../consensus/types.ts';
-import type { Group } from '../../server/core/replication/group.ts';
+import type { RaftGroup } from '../../server/core/replication/group.ts';
 import { PromiseWatch } from './promise-watch.ts';
 
 function voteReply(term: number, to: number, granted = true): Message {
@@ -12,9 +12,9 @@ function ack(term: number, index: number): Message {
   return { type: 'appendReply', from: 1, to: 2, term, index, ...hint };
 }
 
-function startedWith(status: object): Group {
+function startedWith(status: object): RaftGroup {
   const whole = { term: 3, vote: 2, lastIndex: 9, recovery: null, ...status };
-  return { unit: 4, raft: { status: () => whole } } as unknown as Group;
+  return { unit: 4, raft: { status: () => whole } } as unknown as RaftGroup;
 }
 
 /** Server 1 has voted for 2 in term 3, and acknowledged up to entry 9 there. */

@@ -1,5 +1,5 @@
 import type { Message, ServerId } from '../../consensus/types.ts';
-import type { Group } from '../../server/core/replication/group.ts';
+import type { RaftGroup } from '../../server/core/replication/group.ts';
 
 /** What one replica has told its peers in Raft messages, and so must never forget. */
 interface ReplicaPromise {
@@ -82,7 +82,7 @@ export class PromiseWatch {
    * Checks a restarted replica against its earlier promises. Acknowledged entries may be missing
    * only in a later term, whose leader may have truncated them.
    */
-  started(server: ServerId, { unit, raft }: Group): void {
+  started(server: ServerId, { unit, raft }: RaftGroup): void {
     const promise = this.#byReplica.get(`${server} ${unit}`);
     if (promise === undefined) return;
     const { term, vote, lastIndex, recovery } = raft.status();

@@ -14,7 +14,7 @@ import { TransferStatus } from '../../ledger/status.ts';
 import { rowTimestampOf } from '../../server/core/reads/row.ts';
 import type { CheckedHistory } from './checker.ts';
 import { type BookedRow, bookedRowsOf } from './rows.ts';
-import { idText } from './serial/explain.ts';
+import { idLabel } from './serial/explain.ts';
 import type { AssumedBooking, ClientHistory, HoldExpiry, OrderHint } from './serial/history.ts';
 import {
   acknowledgedMs,
@@ -182,12 +182,13 @@ export class RunHistory implements ClientHistory {
     if (holdRow === undefined || has(end, Flag.imported)) return;
     const hold = unpackTransfer(holdRow.words, 0);
     if (hold.timeout > 0 && end.timestamp >= deadlineOf(hold))
-      this.wrong.push(`${idText(end.id)} ends ${idText(hold.id)} after its deadline`);
+      this.wrong.push(`${idLabel(end.id)} ends ${idLabel(hold.id)} after its deadline`);
   }
 
   #checkRow(row: BookedRow): void {
     const rows = this.rowsById.get(row.id)!;
-    const fail = (text: string) => this.wrong.push(`${idText(row.id)} in unit ${row.unit} ${text}`);
+    const fail = (text: string) =>
+      this.wrong.push(`${idLabel(row.id)} in unit ${row.unit} ${text}`);
     if (isTransfer(row.words) && !this.senders.has(row))
       fail('is not one side of a whole transfer or chain that was asked for and booked once');
     if (!isExpiry(row.words)) return;

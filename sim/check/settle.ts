@@ -53,7 +53,7 @@ interface Goal {
  * Checks liveness: runs the cluster, after its load and faults have ended, until it has fully
  * recovered. Returns a finding for each condition that was not reached within its time limit.
  */
-export function settle({ world, load, balances }: CheckedRun): SettleResult {
+export function runToRecovery({ world, load, balances }: CheckedRun): SettleResult {
   const homeSeconds = HOME_SECONDS + HOME_SECONDS_A_UNIT * world.topology.units;
   const expirySeconds = EXPIRY_SECONDS + load.requests.longestTimeoutSeconds;
   const goals: readonly Goal[] = [

@@ -10,14 +10,14 @@ import { acknowledgedKept, acknowledgedProof } from './acknowledged.ts';
 import { replicasEqual } from './books-equal.ts';
 import type { CheckedRun } from './checker.ts';
 import { clearingMismatch, moneyConserved, moneyProofs } from './money.ts';
-import { settle } from './settle.ts';
+import { runToRecovery } from './settle.ts';
 import { loadedRun, withMembers, withReplica } from './testing/settled-run.ts';
 
 let run: CheckedRun;
 
 beforeAll(() => {
   run = loadedRun(testPlan({ newAccounts: 0.1 }));
-  expect(settle(run).findings).toEqual([]);
+  expect(runToRecovery(run).findings).toEqual([]);
 });
 
 function booksOf(server: number, unit: number) {
@@ -176,6 +176,6 @@ describe('chains of new accounts', () => {
 describe('alive after heal', () => {
   it('fails while a server that should lead is down', () => {
     const dead = loadedRun(testPlan({ perSecond: 20 }, 100), (world) => world.kill(2));
-    expect(texts(settle(dead))).toContain('all leaders home');
+    expect(texts(runToRecovery(dead))).toContain('all leaders home');
   });
 });

@@ -4,14 +4,14 @@ import { ACCOUNT_ROW_WORDS, AccountWord } from '../../ledger/layout.ts';
 import type { Books } from '../../server/core/books/books.ts';
 
 /** Totals of the four balances over a set of accounts, in minor units. */
-export interface BalanceSums {
+export interface CheckedSums {
   debitsPending: bigint;
   debitsPosted: bigint;
   creditsPending: bigint;
   creditsPosted: bigint;
 }
 
-export const NO_SUMS: BalanceSums = {
+export const NO_SUMS: CheckedSums = {
   debitsPending: 0n,
   debitsPosted: 0n,
   creditsPending: 0n,
@@ -21,17 +21,17 @@ export const NO_SUMS: BalanceSums = {
 export interface UnitSums {
   readonly accounts: number;
   /** Totals of each ledger, including its clearing accounts, in ascending order of ledger. */
-  readonly byLedger: readonly (readonly [ledger: number, sums: BalanceSums])[];
+  readonly byLedger: readonly (readonly [ledger: number, sums: CheckedSums])[];
   /**
    * Totals of only the clearing accounts, which represent other units in cross-unit transfers,
    * keyed by `ledger:other unit`. Most keys have a single account.
    */
-  readonly clearing: ReadonlyMap<string, BalanceSums>;
+  readonly clearing: ReadonlyMap<string, CheckedSums>;
 }
 
 export function sumsOf(books: Pick<Books, 'load'>): UnitSums {
-  const byLedger = new Map<number, BalanceSums>();
-  const clearing = new Map<string, BalanceSums>();
+  const byLedger = new Map<number, CheckedSums>();
+  const clearing = new Map<string, CheckedSums>();
   let accounts = 0;
   for (const chunk of books.load().accounts) {
     for (let at = 0; at < chunk.length; at += ACCOUNT_ROW_WORDS) {
@@ -53,7 +53,7 @@ function clearingFor(row: Uint32Array, at: number): string | null {
   return `${row[at + 1]}:${highHalf(row[at]!)}`;
 }
 
-function add<Key>(all: Map<Key, BalanceSums>, key: Key, row: Uint32Array, at: number): void {
+function add<Key>(all: Map<Key, CheckedSums>, key: Key, row: Uint32Array, at: number): void {
   let sums = all.get(key);
   if (sums === undefined) {
     sums = { ...NO_SUMS };

@@ -1,7 +1,7 @@
 // What the drills share: the default load, the guaranteed bounds, and builders for faults.
 
 import { MINUTE_MS } from '../../proto/time.ts';
-import type { Bounds } from '../plan/bounds.ts';
+import type { DrillBounds } from '../plan/bounds.ts';
 import type { Fault, LinkTarget } from '../plan/faults.ts';
 import type { LoadPlan, TimedFault } from '../plan/plan.ts';
 import type { ClusterRoles } from './roles.ts';
@@ -100,7 +100,7 @@ export function cityLinks({ cities }: ClusterRoles, city: string): LinkTarget[] 
   return cities.filter((to) => to !== city).map((to) => ({ from: { city }, to: { city: to } }));
 }
 
-export function recoveryText({ rtoMs, longestGapMs }: Bounds): string {
+export function recoveryText({ rtoMs, longestGapMs }: DrillBounds): string {
   return `${(rtoMs ?? longestGapMs)! / 1_000} s`;
 }
 

@@ -1,4 +1,4 @@
-import type { Bounds } from '../plan/bounds.ts';
+import type { DrillBounds } from '../plan/bounds.ts';
 import type { LoadPlan, RunPlan, TimedFault } from '../plan/plan.ts';
 import type { TopologyName, WeightsName } from '../world/topologies.ts';
 import { type ClusterRoles, rolesOf } from './roles.ts';
@@ -10,7 +10,7 @@ import { type ClusterRoles, rolesOf } from './roles.ts';
 export interface Drill {
   readonly name: string;
   /** One sentence that says what should hold, and that a run can refute. */
-  readonly hypothesis: string | ((roles: ClusterRoles, bounds: Bounds) => string);
+  readonly hypothesis: string | ((roles: ClusterRoles, bounds: DrillBounds) => string);
   /**
    * The zone that the drill targets, if it is fixed by name instead of by its role in the cluster.
    */
@@ -44,7 +44,7 @@ export interface Drill {
   /**
    * Pass criteria for the default length and topology. `criteriaFor` scales them to an actual run.
    */
-  readonly bounds: Bounds;
+  readonly bounds: DrillBounds;
   /** Why the drill can't be run on real processes, or null if it can. */
   readonly notLive: string | null;
 }
@@ -81,7 +81,7 @@ export function criteriaFor(
   const { answeredWithin2s, longestGapMs } = others;
   const hasWindows = plan.load.perSecond / (plan.units - (plan.spareUnits ?? 0)) >= UNIT_RATE_MIN;
   const least = availability && hasWindows ? scaled(availability, shorter * wider * slower) : 0;
-  const bounds: Bounds = {
+  const bounds: DrillBounds = {
     ...(least > 0 && { availability: least }),
     ...others,
     ...(answeredWithin2s && { answeredWithin2s: scaled(answeredWithin2s, shorter) }),

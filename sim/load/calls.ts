@@ -29,7 +29,7 @@ import { newAccountRecords } from './new-accounts.ts';
 import { type LoadReadResult, seenAccounts, seenStatement, seenTransfers } from './read-results.ts';
 import { Outcome } from './request-log.ts';
 import { RequestKind } from './requests.ts';
-import { type ClientOptions, isBooked, isDead } from './stream.ts';
+import { isBooked, isDead, type SimClientOptions } from './stream.ts';
 
 /** Page size of the load's statements, which list the newest transfers first. */
 export const STATEMENT_ROWS = 10;
@@ -75,7 +75,7 @@ interface Attempt {
  * everything except single transfers: reads, chains, new accounts and erasures.
  */
 export class UnaryCalls {
-  readonly #options: ClientOptions;
+  readonly #options: SimClientOptions;
   readonly #results: LoadReadResult[];
   readonly #preferred: () => number;
   #open: Call[] = [];
@@ -83,7 +83,7 @@ export class UnaryCalls {
   readonly #pace = new AdaptiveLimit(CALLS_LIMIT);
   #inFlight = 0;
 
-  constructor(options: ClientOptions, results: LoadReadResult[], preferred: () => number) {
+  constructor(options: SimClientOptions, results: LoadReadResult[], preferred: () => number) {
     this.#options = options;
     this.#results = results;
     this.#preferred = preferred;

@@ -15,11 +15,11 @@ import { RETRY_WINDOW_MS } from './client-policy.ts';
 import { CLIENTS, SURGING_CLIENTS } from './clients.ts';
 import { mixOf } from './mix.ts';
 import { LoadNotes } from './notes.ts';
-import { PromotionCutover, type PromotionNotice } from './promotion-cutover.ts';
+import { type CutoverNotice, PromotionCutover } from './promotion-cutover.ts';
 import type { LoadReadResult } from './read-results.ts';
 import { Outcome, type RequestLog } from './request-log.ts';
 import { type NewRequest, type RequestSource, RequestTable } from './requests.ts';
-import { type ClientOptions, TransferStream } from './stream.ts';
+import { type SimClientOptions, TransferStream } from './stream.ts';
 import { WireEncoder } from './wire.ts';
 
 const READY_MS_MAX = 60_000;
@@ -63,7 +63,7 @@ export interface RunningLoad {
    * switch to it at once, the others when they next reach it, and none switches back. Reads that
    * the old cluster answered from `lostMs` on are discarded, because they may show lost data.
    */
-  promoted(server: ServerId, notice: PromotionNotice, lostMs: number): void;
+  promoted(server: ServerId, notice: CutoverNotice, lostMs: number): void;
   /**
    * Makes all remaining clients switch now to the server that has founded a new cluster after a
    * disaster.
@@ -165,7 +165,7 @@ class Load implements RunningLoad {
     this.#clients = Array.from({ length: CLIENTS }, (_, client) => {
       const zone = client % zonesWithClients;
       const addresses = nearestFirst(world.topology, zone, Math.floor(client / zonesWithClients));
-      const options: ClientOptions = {
+      const options: SimClientOptions = {
         peer: `client ${client}`,
         pauses: new PauseHistory(),
         world,
@@ -216,7 +216,7 @@ class Load implements RunningLoad {
     this.#nextOfSurgeMs = Infinity;
   }
 
-  promoted(server: ServerId, notice: PromotionNotice, lostMs: number): void {
+  promoted(server: ServerId, notice: CutoverNotice, lostMs: number): void {
     this.requests.cutover = new PromotionCutover(this.requests, notice);
     this.#successor = { server, lostMs };
     const own = this.#world.cityOf(this.#world.host(server).zone);

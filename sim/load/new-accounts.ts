@@ -23,7 +23,7 @@ const FLAGS = [
 ] as const;
 
 /** One of the accounts that a request of kind `accounts` creates. */
-export interface NewAccount {
+export interface LoadAccount {
   /** The 128-bit id, as 4 words. */
   readonly id: Uint32Array;
   readonly flags: number;
@@ -46,7 +46,7 @@ export function newAccountsOf(
   { amount, debit }: RequestTable,
   existing: LoadAccounts,
   origin: number,
-): NewAccount[] {
+): LoadAccount[] {
   const count = amount[origin]!;
   return Array.from({ length: count }, (_, i) => {
     const isTaken = mustFail(origin) && i === count - 1;

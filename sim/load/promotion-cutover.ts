@@ -5,7 +5,7 @@ import type { NewRequest, RequestTable } from './requests.ts';
  * What client programs are told about the writes that may be lost when a surviving server founds a
  * new cluster after a disaster.
  */
-export interface PromotionNotice {
+export interface CutoverNotice {
   /**
    * Timestamp in ns. Every write that the old cluster acknowledged with an earlier timestamp
    * survives the failover, and later ones must be resent.
@@ -21,7 +21,7 @@ export interface PromotionNotice {
  * have been applied or not.
  */
 export class PromotionCutover {
-  readonly promised: PromotionNotice;
+  readonly promised: CutoverNotice;
   /**
    * Indexes of the requests that the old cluster answered, before their clients failed over to the
    * new one.
@@ -29,7 +29,7 @@ export class PromotionCutover {
   readonly oldRows = new Set<number>();
   readonly #requests: RequestTable;
 
-  constructor(requests: RequestTable, notice: PromotionNotice) {
+  constructor(requests: RequestTable, notice: CutoverNotice) {
     this.#requests = requests;
     this.promised = notice;
   }

@@ -10,12 +10,12 @@ export type SeenTransfer = Pick<
   readonly state: number;
 };
 
-export type Balances = Pick<
+export type ReadBalances = Pick<
   AccountFields,
   'debitsPending' | 'debitsPosted' | 'creditsPending' | 'creditsPosted'
 >;
 
-export interface SeenAccount extends Balances, Pick<AccountFields, 'id' | 'flags'> {
+export interface SeenAccount extends ReadBalances, Pick<AccountFields, 'id' | 'flags'> {
   /** For a statement, the newest transfers, newest first. Null for a lookup of the account. */
   readonly transfers: readonly SeenTransfer[] | null;
 }

@@ -5,7 +5,7 @@ import { AdaptiveLimit } from '../../proto/flow/adaptive-limit.ts';
 import type { PauseHistory } from '../../proto/flow/pause-history.ts';
 import type { EvenkeelError } from '../../server/core/error.ts';
 import type { Gateway, RequestHandle } from '../../server/core/gateway/api.ts';
-import { hasResult, isAboutOne, routeOf } from '../../server/core/gateway/coalescing.ts';
+import { hasResult, isCausedByOne, routeOf } from '../../server/core/gateway/coalescing.ts';
 import type { Server } from '../../server/core/server/server.ts';
 import type { Random } from '../world/random.ts';
 import type { World } from '../world/world.ts';
@@ -33,7 +33,7 @@ const DEFECTS_MAX = 3;
 const COMPACT_AT = 4_096;
 
 /** Settings and dependencies of one simulated client, shared by its stream and its unary calls. */
-export interface ClientOptions {
+export interface SimClientOptions {
   /** Name by which servers identify this client's connections. */
   readonly peer: string;
   readonly pauses: PauseHistory<ServerId>;
@@ -96,7 +96,7 @@ interface Connection {
  * failover and retries as in client/.
  */
 export class TransferStream {
-  readonly #options: ClientOptions;
+  readonly #options: SimClientOptions;
   /** Indexes of the requests to send. Those before `#head` have been sent or given up. */
   #queue: number[] = [];
   #head = 0;
@@ -121,7 +121,7 @@ export class TransferStream {
    */
   readonly #defects = new Map<number, number>();
 
-  constructor(options: ClientOptions) {
+  constructor(options: SimClientOptions) {
     this.#options = options;
   }
 
@@ -330,7 +330,7 @@ export class TransferStream {
       for (const i of some) {
         if (!open.delete(i)) throw new Error('a transfer of a bundle has ended twice');
         const isLeft =
-          isCoalesced && (error === null ? !hasResult(words, count, i) : isAboutOne(error));
+          isCoalesced && (error === null ? !hasResult(words, count, i) : isCausedByOne(error));
         if (isLeft && error === null) this.#mayBeApplied.add(all[i]!.row);
         if (isLeft) this.#deliver(connection, [all[i]!]);
         else

@@ -1,4 +1,4 @@
-import type { TrialBalance } from '../../ledger/books/trial-balance.ts';
+import type { TrialSums } from '../../ledger/books/trial-balance.ts';
 import type { RequestHandle } from '../../server/core/gateway/api.ts';
 import type { Server } from '../../server/core/server/server.ts';
 import type { World } from '../world/world.ts';
@@ -75,7 +75,7 @@ export class TrialBalances {
    * Records a trial balance. Null means an error, after which the next interval tries the next
    * server.
    */
-  #answered(balance: TrialBalance | null): void {
+  #answered(balance: TrialSums | null): void {
     this.#attempt = null;
     if (balance === null) return;
     this.taken += 1;

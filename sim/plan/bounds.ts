@@ -72,4 +72,4 @@ export const BOUNDS = z.strictObject({
   banks: z.literal([1, 2]).exactOptional(),
 });
 
-export type Bounds = Readonly<z.infer<typeof BOUNDS>>;
+export type DrillBounds = Readonly<z.infer<typeof BOUNDS>>;

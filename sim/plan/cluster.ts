@@ -2,7 +2,7 @@ import { z } from 'zod';
 import { SERVER_ID_MAX } from '../../consensus/types.ts';
 import { KEEPERS_MAX, SERVERS_MAX, ZONES_MAX } from '../../server/core/limits.ts';
 import { decide } from '../../server/core/placement/decide.ts';
-import { isRefusal, type LayoutDecision } from '../../server/core/placement/decision.ts';
+import { isLayoutRefusal, type LayoutDecision } from '../../server/core/placement/decision.ts';
 import { Planner } from '../../server/core/placement/planner.ts';
 import type { LayoutChange } from '../../server/core/placement/request.ts';
 import { revised } from '../../server/core/placement/revision.ts';
@@ -92,7 +92,7 @@ export function initialTopology(spec: ClusterSpec): Topology {
   };
   if (layout === undefined && copies < servers.length) {
     const spread = decided(topology, { change: 'balance' });
-    if (!isRefusal(spread)) topology = revised(topology, spread);
+    if (!isLayoutRefusal(spread)) topology = revised(topology, spread);
   } else if (hasLayout(layout)) topology = revised(topology, layout);
   if (spec.survives === undefined) return topology;
   topology = revised(topology, { survives: spec.survives });
@@ -132,7 +132,7 @@ export function ruleProblem({ survives, arbiter, ...spec }: ClusterSpec): string
   if (survives === undefined) return null;
   const change = { change: 'survive', survives, ...(arbiter && { arbiter: BUCKET_URL }) } as const;
   const decision = decided(initialTopology(spec), change);
-  return isRefusal(decision) ? decision.message : null;
+  return isLayoutRefusal(decision) ? decision.message : null;
 }
 
 /**

@@ -1,5 +1,5 @@
 import type { TopologyName, TopologySpec, WeightsName } from '../world/topologies.ts';
-import type { Bounds } from './bounds.ts';
+import type { DrillBounds } from './bounds.ts';
 import type { Fault } from './faults.ts';
 
 /**
@@ -13,7 +13,7 @@ export interface RunPlan {
   /** One sentence that says what should hold, and that a run can refute. */
   readonly hypothesis?: string;
   /** Pass criteria, such as availability and recovery time. Without them only safety is checked. */
-  readonly bounds?: Bounds;
+  readonly bounds?: DrillBounds;
   readonly seed: number;
   readonly topology: TopologyName | TopologySpec;
   /**

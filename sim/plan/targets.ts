@@ -14,7 +14,7 @@ export interface ServerLink {
  * The servers of a cluster and who leads what, from which fault targets are resolved. Both
  * simulated and real clusters provide it.
  */
-export interface ClusterView {
+export interface TargetCluster {
   readonly topology: Pick<Topology, 'zones'>;
   readonly hosts: readonly {
     readonly id: ServerId;
@@ -35,7 +35,7 @@ interface Led {
  * Returns the ids of the servers that a fault target currently means, in ascending order. The list
  * is empty for the leader of a unit that has none.
  */
-export function serversOf(view: ClusterView, target: FaultTarget): ServerId[] {
+export function serversOf(view: TargetCluster, target: FaultTarget): ServerId[] {
   if ('server' in target) return [target.server];
   if ('zone' in target) return idsWhere(view, (zone) => zone === target.zone);
   if ('city' in target)
@@ -57,7 +57,7 @@ export function serversOf(view: ClusterView, target: FaultTarget): ServerId[] {
  * Returns the directed links that a network fault currently affects. Links within `from` are left
  * out, so that a zone can be partitioned from the rest of its city.
  */
-export function linksOf(view: ClusterView, { from, to, oneWay }: LinkTarget): ServerLink[] {
+export function faultLinks(view: TargetCluster, { from, to, oneWay }: LinkTarget): ServerLink[] {
   const senders = serversOf(view, from);
   const receivers = serversOf(view, to).filter((id) => !senders.includes(id));
   const forth = senders.flatMap((a) => receivers.map((b) => ({ from: a, to: b })));
@@ -66,7 +66,7 @@ export function linksOf(view: ClusterView, { from, to, oneWay }: LinkTarget): Se
 }
 
 /** Returns the units that any of the servers leads, in ascending order. */
-export function unitsLedBy(view: ClusterView, servers: readonly ServerId[]): number[] {
+export function unitsLedBy(view: TargetCluster, servers: readonly ServerId[]): number[] {
   const units = view.hosts
     .filter(({ id }) => servers.includes(id))
     .flatMap(({ server }) => server?.units ?? [])
@@ -78,7 +78,7 @@ export function unitsLedBy(view: ClusterView, servers: readonly ServerId[]): num
 /**
  * Returns the view of a cluster in which all servers run and every unit has its preferred leader.
  */
-export function viewAtRest(topology: Topology): ClusterView {
+export function viewAtRest(topology: Topology): TargetCluster {
   const hosts = topology.servers.map(({ id, zone }) => {
     const led = (unit: number) => ({
       unit,
@@ -118,7 +118,7 @@ export function directionProblem(direction: LinkTarget, spec: ClusterSpec): stri
     return problem;
   const topology = clusterOf(spec);
   const hosts = topology.servers.map((place) => ({ ...place, server: null }));
-  return linksOf({ topology, hosts }, direction).length > 0
+  return faultLinks({ topology, hosts }, direction).length > 0
     ? null
     : 'from and to are the same servers';
 }
@@ -152,12 +152,12 @@ export function zoneProblem(zone: string, zones: typeof ALL_ZONES): string | nul
     : `no zone ${JSON.stringify(zone)}; there are ${names.join(', ')}`;
 }
 
-function leads(server: ClusterView['hosts'][number]['server'], unit: number): boolean {
+function leads(server: TargetCluster['hosts'][number]['server'], unit: number): boolean {
   if (server === null) return false;
   const led = unit === 0 ? server.registry : server.units.find((held) => held.unit === unit);
   return led?.group.serving === true;
 }
 
-function idsWhere(view: ClusterView, isIn: (zone: string) => boolean): ServerId[] {
+function idsWhere(view: TargetCluster, isIn: (zone: string) => boolean): ServerId[] {
   return view.hosts.filter(({ zone }) => isIn(zone)).map(({ id }) => id);
 }

@@ -4,7 +4,7 @@ import { isRemote, sitesOf, zoneOfServer } from '../../server/core/topology.ts';
 import { type ClusterRoles, rolesOf, survivesLossOf, votersOf } from '../drills/roles.ts';
 import { clusterOf, unitsUpTo } from '../plan/cluster.ts';
 import type { RunPlan } from '../plan/plan.ts';
-import { linksOf, serversOf, viewAtRest } from '../plan/targets.ts';
+import { faultLinks, serversOf, viewAtRest } from '../plan/targets.ts';
 import type { RunRecord } from '../run/record.ts';
 import { DEFAULT_TIMEOUTS } from '../world/topologies.ts';
 import { msText, timeText } from './html/format.ts';
@@ -50,7 +50,7 @@ function quorumAdvice(plan: RunPlan, roles: ClusterRoles, nowMs: number): string
     'at' in what && DOWN.includes(what.kind) ? serversOf(view, what.at) : [],
   );
   const cuts = active.flatMap((what) =>
-    'from' in what && SILENT.includes(what.kind) ? linksOf(view, what) : [],
+    'from' in what && SILENT.includes(what.kind) ? faultLinks(view, what) : [],
   );
   const sends = (a: ServerId, b: ServerId): boolean =>
     !down.includes(a) && !cuts.some(({ from, to }) => from === a && to === b);

@@ -1,10 +1,10 @@
-import type { Bounds } from '../plan/bounds.ts';
+import type { DrillBounds } from '../plan/bounds.ts';
 import { percent } from './html/format.ts';
 
 /**
  * Describes each of a run's pass criteria in words. Safety comes first, because it always applies.
  */
-export function boundsText(bounds: Bounds): string[] {
+export function boundsText(bounds: DrillBounds): string[] {
   const texts = [`${lossText(bounds)}, and money and histories agree`];
   if (bounds.promoted !== undefined)
     texts.push(bounds.promoted ? 'all former servers stop' : 'the promotion is refused');
@@ -33,13 +33,13 @@ export function boundsText(bounds: Bounds): string[] {
   return [...texts, ...loadTexts(bounds)];
 }
 
-function lossText({ promoted, rpoMs }: Bounds): string {
+function lossText({ promoted, rpoMs }: DrillBounds): string {
   if (promoted !== true || rpoMs === 0) return 'nothing acknowledged is lost';
   if (rpoMs === undefined) return 'nothing acknowledged before resendFrom is lost';
   return `only what was acknowledged in the last ${rpoMs} ms is lost`;
 }
 
-function loadTexts(bounds: Bounds): string[] {
+function loadTexts(bounds: DrillBounds): string[] {
   const { leadersMoved, unknown, timesSent } = bounds;
   const { surgeGoodput, surgeSmallP99Ms, calmAfterSurgeMs } = bounds;
   const texts: string[] = [];

@@ -1,4 +1,4 @@
-import type { Bounds } from '../plan/bounds.ts';
+import type { DrillBounds } from '../plan/bounds.ts';
 import type { PromotionSummary } from '../run/record.ts';
 import { count, msText, timeText } from './html/format.ts';
 import type { VerdictRow } from './verdict-row.ts';
@@ -9,7 +9,7 @@ import type { VerdictRow } from './verdict-row.ts';
  */
 export function cityChecks(
   seen: PromotionSummary | undefined,
-  { promoted, rpoMs, banks }: Bounds,
+  { promoted, rpoMs, banks }: DrillBounds,
 ): VerdictRow[] {
   const checks: VerdictRow[] = [];
   const add = (

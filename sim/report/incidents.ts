@@ -2,7 +2,7 @@ import type { FaultRecord } from '../plan/plan.ts';
 import type { RunRecord } from '../run/record.ts';
 
 /** A group of faults that started together, such as the loss of a zone's links and of its power. */
-export interface Incident {
+export interface FaultGroup {
   readonly atMs: number;
   /** When the last of the incident's faults ended. Null if the run was aborted before that. */
   readonly endedMs: number | null;
@@ -24,7 +24,7 @@ const TOGETHER_MS = 100;
 const SPAN_MS_MIN = 5_000;
 
 /** Groups a run's faults into incidents by their start times, in chronological order. */
-export function incidentsOf(record: RunRecord): Incident[] {
+export function incidentsOf(record: RunRecord): FaultGroup[] {
   const groups: FaultRecord[][] = [];
   for (const fault of [...record.faults].sort((a, b) => a.atMs - b.atMs)) {
     const group = groups.at(-1);

@@ -1,7 +1,7 @@
 import type { RequestLog } from '../load/request-log.ts';
 import type { RunRecord } from '../run/record.ts';
 import { type CalmFinder, calmOf, latenciesBefore } from './calm.ts';
-import { type Incident, incidentsOf } from './incidents.ts';
+import { type FaultGroup, incidentsOf } from './incidents.ts';
 import { LeaderHistory } from './leaders.ts';
 import type { RunAnalysis } from './metrics.ts';
 import { quantile } from './quantile.ts';
@@ -31,7 +31,7 @@ export type Milestone =
 export type Milestones = Readonly<Record<MilestoneId, Milestone>>;
 
 export interface RunMilestones {
-  readonly incidents: readonly { readonly incident: Incident; readonly marks: Milestones }[];
+  readonly incidents: readonly { readonly incident: FaultGroup; readonly marks: Milestones }[];
   /**
    * The milestones of the whole run: the earliest T0 to T2 and the latest T3 to T8 of all
    * incidents.
@@ -98,7 +98,7 @@ function not(why: string, missing = false): Milestone {
   return { atMs: null, why, missing };
 }
 
-function firstError(log: RequestLog, { atMs, spanEndsMs }: Incident): Milestone {
+function firstError(log: RequestLog, { atMs, spanEndsMs }: FaultGroup): Milestone {
   let firstMs = Number.POSITIVE_INFINITY;
   for (let row = 0; row < log.count && log.dueMs[row]! < spanEndsMs; row++) {
     const ms = erredMs(log, row);
@@ -111,7 +111,7 @@ function firstError(log: RequestLog, { atMs, spanEndsMs }: Incident): Milestone 
  * Returns when a failure was detected (T2): the first candidacy or new leader in a unit whose
  * leader was hit.
  */
-function detected(record: RunRecord, leaders: LeaderHistory, incident: Incident): Milestone {
+function detected(record: RunRecord, leaders: LeaderHistory, incident: FaultGroup): Milestone {
   const { atMs, spanEndsMs, unitsHit } = incident;
   const campaigns = record.candidacies.filter(
     (one) => one.atMs > atMs && one.atMs < spanEndsMs && unitsHit.includes(one.unit),
@@ -123,7 +123,7 @@ function detected(record: RunRecord, leaders: LeaderHistory, incident: Incident)
   return not('no unit lost its leader');
 }
 
-function newLeaders(leaders: LeaderHistory, incident: Incident, endedMs: number): Milestone {
+function newLeaders(leaders: LeaderHistory, incident: FaultGroup, endedMs: number): Milestone {
   const { atMs, spanEndsMs, unitsHit } = incident;
   const changed = unitsHit.filter((unit) => leaders.changes(unit, atMs, spanEndsMs).length > 0);
   if (changed.length === 0) return not('no unit lost its leader');
@@ -142,7 +142,7 @@ function newLeaders(leaders: LeaderHistory, incident: Incident, endedMs: number)
  */
 function normalAgain(
   calm: CalmFinder,
-  incident: Incident,
+  incident: FaultGroup,
   back: Milestone,
   elseWhy: string,
 ): Milestone {
@@ -157,7 +157,7 @@ function normalAgain(
 }
 
 /** Returns when all affected units were again led from their original zones (failback, T8). */
-function failedBack(leaders: LeaderHistory, incident: Incident, endedMs: number): Milestone {
+function failedBack(leaders: LeaderHistory, incident: FaultGroup, endedMs: number): Milestone {
   const { atMs, endedMs: healedMs, unitsHit, lasted } = incident;
   const left = unitsHit.filter((unit) =>
     leaders

@@ -3,7 +3,7 @@ import { isServed } from '../load/request-log.ts';
 import { clusterOf } from '../plan/cluster.ts';
 import type { LeaderChange, RunRecord } from '../run/record.ts';
 import { DEFAULT_TIMEOUTS } from '../world/topologies.ts';
-import { type Incident, incidentsOf } from './incidents.ts';
+import { type FaultGroup, incidentsOf } from './incidents.ts';
 import { LeaderHistory } from './leaders.ts';
 import { servedMs } from './requests.ts';
 import { WINDOW_MS } from './windows.ts';
@@ -47,7 +47,7 @@ const FAILOVER_MS_MAX = 2_000;
 export function outagesOf(
   record: RunRecord,
   byUnit: readonly Uint32Array[],
-  incidents: readonly Incident[] = incidentsOf(record),
+  incidents: readonly FaultGroup[] = incidentsOf(record),
 ): UnitOutages[] {
   const leaders = new LeaderHistory(record);
   const startMs = waitStarts(record, leaders);
@@ -118,7 +118,7 @@ function waitStarts({ requests: log, faults }: RunRecord, leaders: LeaderHistory
  * served afterwards or outlasted all timeouts (`noticedMs`): then it starts at the leader change.
  */
 function electionOf(
-  { atMs, spanEndsMs, unitsHit }: Incident,
+  { atMs, spanEndsMs, unitsHit }: FaultGroup,
   changes: readonly LeaderChange[],
   successes: Float64Array,
   noticedMs: number,
@@ -145,7 +145,10 @@ function electionOf(
  * than 1 s of service continues the previous one. A gap that starts within 100 ms of the fault
  * counts from the fault, because answers that were already in flight are not service.
  */
-function interruption({ atMs, spanEndsMs }: Incident, gaps: readonly Outage[]): ServiceGap | null {
+function interruption(
+  { atMs, spanEndsMs }: FaultGroup,
+  gaps: readonly Outage[],
+): ServiceGap | null {
   let longest: ServiceGap | null = null;
   let current: ServiceGap | null = null;
   for (const gap of gaps) {

@@ -1,4 +1,4 @@
-import type { Bounds } from '../plan/bounds.ts';
+import type { DrillBounds } from '../plan/bounds.ts';
 import type { RunPlan } from '../plan/plan.ts';
 import type { RunRecord } from '../run/record.ts';
 import { adviceOf } from './advice.ts';
@@ -12,7 +12,7 @@ import type { VerdictRow } from './verdict-row.ts';
 /** What a run is judged against: its hypothesis and bounds, with the command that repeats it. */
 export interface RunCriteria {
   readonly hypothesis: string;
-  readonly bounds: Bounds;
+  readonly bounds: DrillBounds;
   /** The command line that repeats the run. */
   readonly again: string;
 }

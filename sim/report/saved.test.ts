@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { pageOf } from './page/page.ts';
+import { runPage } from './page/page.ts';
 import { reportOf } from './report.ts';
 import { loadRun, SavedRunError, saveRun } from './saved.ts';
 import { failover, faultSeen } from './testing/failover.ts';
@@ -12,8 +12,8 @@ describe('a saved run', () => {
   it('gives the same record, and so the same page', () => {
     const back = loadRun(saved());
     expect(back).toEqual({ record: failover(), criteria: judged });
-    const page = pageOf(reportOf(back.record, back.criteria));
-    expect(page).toBe(pageOf(reportOf(failover(), judged)));
+    const page = runPage(reportOf(back.record, back.criteria));
+    expect(page).toBe(runPage(reportOf(failover(), judged)));
   });
 
   it('keeps what was never answered, large sums and a run without requests', () => {

@@ -1,13 +1,13 @@
 import { describe, expect, it } from 'vitest';
-import type { Bounds } from '../plan/bounds.ts';
+import type { DrillBounds } from '../plan/bounds.ts';
 import type { RunRecord } from '../run/record.ts';
 import { reportOf } from './report.ts';
 import { FAILOVER_ROWS, failover, faultSeen, HEALTHY } from './testing/failover.ts';
 import { logOf, PLAN } from './testing/records.ts';
 
-const judge = (bounds: Bounds, change: Partial<RunRecord> = {}) =>
+const judge = (bounds: DrillBounds, change: Partial<RunRecord> = {}) =>
   reportOf(failover(change), { hypothesis: 'It holds.', bounds, again: 'drill run zone-loss' });
-const failing = (bounds: Bounds, change: Partial<RunRecord> = {}) => {
+const failing = (bounds: DrillBounds, change: Partial<RunRecord> = {}) => {
   const { checks, verdict } = judge(bounds, change);
   const failed = checks.filter(({ pass }) => !pass);
   expect(verdict).toBe(failed.length === 0 ? 'pass' : 'fail');
@@ -16,7 +16,7 @@ const failing = (bounds: Bounds, change: Partial<RunRecord> = {}) => {
 
 describe('the verdict', () => {
   it('passes when every bound holds, and shows what was measured', () => {
-    const bounds: Bounds = {
+    const bounds: DrillBounds = {
       availability: 0.95,
       answeredWithin2s: 1,
       rtoMs: 450,
@@ -36,7 +36,7 @@ describe('the verdict', () => {
     });
   });
 
-  it.each<[string, Bounds, string]>([
+  it.each<[string, DrillBounds, string]>([
     ['availability', { availability: 0.951 }, 'availability: 95 %'],
     ['recovery time', { rtoMs: 449 }, 'recovery time: 450 ms'],
     ['gap', { longestGapMs: 449 }, 'longest gap: 450 ms'],

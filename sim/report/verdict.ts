@@ -1,5 +1,5 @@
 import { Outcome } from '../load/request-log.ts';
-import type { Bounds } from '../plan/bounds.ts';
+import type { DrillBounds } from '../plan/bounds.ts';
 import { SWARM } from '../plan/draw.ts';
 import type { RunPlan } from '../plan/plan.ts';
 import { OLDER_REFUSED } from '../run/rare-paths.ts';
@@ -35,7 +35,7 @@ export function checksOfBounds(
   record: RunRecord,
   metrics: RunMetrics,
   marks: Milestones,
-  bounds: Bounds,
+  bounds: DrillBounds,
 ): VerdictRow[] {
   return [
     ...boundChecks(record, metrics, marks, bounds),
@@ -68,7 +68,7 @@ function boundChecks(
   record: RunRecord,
   metrics: RunMetrics,
   marks: Milestones,
-  bounds: Bounds,
+  bounds: DrillBounds,
 ): VerdictRow[] {
   const { availability, answeredWithin2s, rtoMs, longestGapMs, latencyMs, requests } = metrics;
   // A permanent fault is lifted when the load ends. Service that resumes only then is no recovery.
@@ -92,7 +92,7 @@ function boundChecks(
  * Checks the bounds on behaviour under overload: leader changes, unknown outcomes, retries and the
  * surge.
  */
-function loadChecks(record: RunRecord, bounds: Bounds): VerdictRow[] {
+function loadChecks(record: RunRecord, bounds: DrillBounds): VerdictRow[] {
   const { requests: log, leaders } = record;
   const moved = leaders.filter(({ atMs }) => atMs > 0).length;
   const failed = log.outcome.filter((outcome) => outcome === Outcome.failed).length;
@@ -108,7 +108,7 @@ function loadChecks(record: RunRecord, bounds: Bounds): VerdictRow[] {
   ];
 }
 
-function surgeChecks(surge: SurgeMetrics, bounds: Bounds): VerdictRow[] {
+function surgeChecks(surge: SurgeMetrics, bounds: DrillBounds): VerdictRow[] {
   const { goodput, smallP99Ms, calmAfterMs } = surge;
   const { surgeGoodput, surgeSmallP99Ms, calmAfterSurgeMs } = bounds;
   const neverCalm = 'not while the load lasted';

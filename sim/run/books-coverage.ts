@@ -1,6 +1,6 @@
 import { prepared } from '../../server/books/file/checksums/prepared.ts';
 import { ROW_COUNT } from '../../server/books/file/stored-row.ts';
-import { type Run, readList } from '../../server/books/runs/list.ts';
+import { readList, type SortedRun } from '../../server/books/runs/list.ts';
 import type { BooksTables } from '../books/tables.ts';
 
 const ROWS = `SELECT coalesce(sum(${ROW_COUNT}), 0) FROM transfer_row`;
@@ -56,7 +56,7 @@ export class BooksCoverage {
     this.#inspect(tables);
   }
 
-  #inspect({ file, database, committedIndex }: BooksTables): Run[] {
+  #inspect({ file, database, committedIndex }: BooksTables): SortedRun[] {
     const runs = Object.values(readList(database).runs).flat();
     const counts = new Map(runs.map(({ number, count }) => [number, count]));
     this.#seen.set(file, { index: committedIndex, runs: counts });

@@ -35,7 +35,7 @@ export interface RunRecord {
   readonly candidacies: readonly LeaderChange[];
   readonly faults: readonly FaultRecord[];
   /** Warnings and errors that the servers logged. Only the first ones are kept. */
-  readonly log: readonly LogLine[];
+  readonly log: readonly RunLogLine[];
   /** The violations that the checks found. Empty if there are none. */
   readonly findings: readonly Finding[];
   /** Number of items that each check examined, by check name. A check with 0 has proved nothing. */
@@ -91,7 +91,7 @@ export interface LeaderChange {
   readonly term: number;
 }
 
-export interface LogLine {
+export interface RunLogLine {
   readonly atMs: number;
   readonly server: ServerId;
   readonly level: 'info' | 'warn' | 'error';

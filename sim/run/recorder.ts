@@ -1,6 +1,6 @@
 import type { ServerId } from '../../consensus/types.ts';
 import { pathsInLogLine, RARE_PATHS, type RarePath } from './rare-paths.ts';
-import type { LeaderChange, LogLine } from './record.ts';
+import type { LeaderChange, RunLogLine } from './record.ts';
 
 /**
  * Maximum log lines kept per run. A broken run may log without end, but its first lines show the
@@ -30,7 +30,7 @@ export interface RecordedRun {
 export class RunRecorder {
   readonly leaders: LeaderChange[] = [];
   readonly candidacies: LeaderChange[] = [];
-  readonly log: LogLine[] = [];
+  readonly log: RunLogLine[] = [];
   readonly #coverage = new Map<RarePath, number>();
   readonly #led: UnitLeader[] = [];
   readonly #run: RecordedRun;

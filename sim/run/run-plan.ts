@@ -7,8 +7,8 @@ import {
   type CheckedRun,
   LIVENESS,
   moneyProofs,
+  runToRecovery,
   SafetyWatch,
-  settle,
 } from '../check/index.ts';
 import { ANSWERS_CHECK, probeServers } from '../check/probe-servers.ts';
 import { PromotionWatch } from '../check/promotion-watch.ts';
@@ -32,7 +32,7 @@ import { skipIdle } from './idle.ts';
 import { ENDED_OVER_UNITS } from './rare-paths.ts';
 import type { RunRecord } from './record.ts';
 import { RunRecorder } from './recorder.ts';
-import { booksSettings, ledgersOf, serverSettings } from './settings.ts';
+import { booksSettings, ledgerOptions, serverSettings } from './settings.ts';
 
 export interface RunProgress {
   readonly phase: 'starting' | 'under load' | 'settling' | 'checking';
@@ -130,7 +130,7 @@ class Run {
       // A cluster that is founded with a replica count places its units by itself.
       ...(layout === undefined && copies !== undefined && { copies }),
       ...(typeof plan.topology !== 'string' && { farCity: rolesOf(plan).farCity }),
-      ...ledgersOf(plan),
+      ...ledgerOptions(plan),
       server: { ...serverSettings(plan), ...consensus },
       books: { ...booksSettings(plan), folder, coverage: this.#booksCoverage },
       costs: COSTS,
@@ -202,7 +202,7 @@ class Run {
   settle(): boolean {
     return this.#simulate(() => {
       this.#endPromotion();
-      const { findings, checked } = settle(this.#checked);
+      const { findings, checked } = runToRecovery(this.#checked);
       this.#findings.push(...findings);
       this.#checksMade[LIVENESS] = checked;
     });

@@ -65,7 +65,7 @@ export function booksSettings({
   return { losesUnsynced: true, hasBadDisk, sizes };
 }
 
-export function ledgersOf({ load }: RunPlan): Pick<WorldOptions, 'moreLedgers'> {
+export function ledgerOptions({ load }: RunPlan): Pick<WorldOptions, 'moreLedgers'> {
   return load.contended
     ? { moreLedgers: [{ ledger: OTHER_LEDGER, currency: 'USD', scale: 2 }] }
     : {};

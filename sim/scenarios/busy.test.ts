@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { AccountWord, RECORD_WORDS, TransferWord } from '../../ledger/layout.ts';
-import { COSTS, type Costs, costsSchema } from '../world/costs.ts';
+import { COSTS, costsSchema, type SimCosts } from '../world/costs.ts';
 import { World } from '../world/world.ts';
 
 const ACCOUNTS = 8;
@@ -9,10 +9,10 @@ const MS_US = 1_000;
 const UNITS = 1;
 
 /** Returns the cost model with every cost multiplied by `times`. */
-function dearer(times: number): Costs {
+function dearer(times: number): SimCosts {
   const logic = Object.fromEntries(
     Object.entries(COSTS.logic).map(([name, us]) => [name, us * times]),
-  ) as Costs['logic'];
+  ) as SimCosts['logic'];
   return { ...COSTS, logic };
 }
 
@@ -26,7 +26,7 @@ interface Served {
  * A transfer is booked each 250 us for 300 ms through the first server, and all answers are waited
  * for.
  */
-function serve(costs: Costs | null, prepare: (world: World) => void = () => {}): Served {
+function serve(costs: SimCosts | null, prepare: (world: World) => void = () => {}): Served {
   const world = new World({ seed: 3, units: UNITS, ...(costs && { costs }) });
   const { scheduler } = world;
   world.start();

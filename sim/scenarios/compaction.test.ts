@@ -3,7 +3,7 @@ import { votersOnly } from '../../consensus/membership.ts';
 import type { Books } from '../../server/core/books/books.ts';
 import { COMPACT_MS } from '../../server/core/limits.ts';
 import { LogCompactor } from '../../server/core/replication/compaction.ts';
-import type { Group } from '../../server/core/replication/group.ts';
+import type { RaftGroup } from '../../server/core/replication/group.ts';
 import { LogRun, seededRandom } from '../testing/log-run.ts';
 
 const ENTRIES = 20;
@@ -36,7 +36,7 @@ function firstKept(...states: Given[]): number {
   const group = {
     raft: { role: 'leader', status: () => ({ peers: [peer()] }) },
     membershipAt: () => votersOnly([1, 2, 3]),
-  } as unknown as Group;
+  } as unknown as RaftGroup;
   const options = {
     unit: 1,
     books,

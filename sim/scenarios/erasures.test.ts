@@ -4,7 +4,7 @@ import type { Books } from '../../server/core/books/books.ts';
 import { ERASURE_ROUND_MS } from '../../server/core/limits.ts';
 import { Log } from '../../server/core/log/log.ts';
 import { LogCompactor } from '../../server/core/replication/compaction.ts';
-import type { Group } from '../../server/core/replication/group.ts';
+import type { RaftGroup } from '../../server/core/replication/group.ts';
 import { NoteScrubber } from '../../server/core/server/note-scrubber.ts';
 import { IDENTITY, LogRun, seededRandom } from '../testing/log-run.ts';
 
@@ -77,7 +77,7 @@ class Host {
     const fatal = (error: Error) => run.errors.push(error);
     const sizes = { keepBytes: 1 << 20, purgeKeepBytes: 1 << 20, neededBytesMax: 1 << 20 };
     const options = { unit: 1, books, fatal, pinnedAt: () => state.pinned, sizes: () => sizes };
-    this.#compaction = new LogCompactor(options, log, group as unknown as Group);
+    this.#compaction = new LogCompactor(options, log, group as unknown as RaftGroup);
     const compactThrough = (index: number) => this.#compaction.dropThrough(index);
     const unit = { unit: 1, books, hasDirtyErasure: false, compactThrough };
     this.erasures = new NoteScrubber([unit], log, { log: () => {}, fatal });

@@ -5,7 +5,7 @@ import { AccountStatus, TransferStatus } from '../../ledger/status.ts';
 import { type AccountFields, accountOf, packAccounts } from '../../ledger/testing/records.ts';
 import { BorrowerCode, LaterBorrowerCode } from '../../proto/bank/codes.ts';
 import { borrowerAccountId } from '../../proto/bank/ids.ts';
-import { accountsIn, accountsMaxOf } from '../../server/core/server/memory.ts';
+import { accountsMaxOf, accountUsage } from '../../server/core/server/memory.ts';
 import { LEDGER, statusesOf, ThreeUnits, UNITS } from '../testing/three-units.ts';
 
 const { created, exists, memory_full, linked_event_failed } = AccountStatus;
@@ -20,7 +20,7 @@ it.each([[[1]], [[1, 1, 1, 1]], [[8, 1, 1]]])(
   'leaves memory for a base with units of %j',
   (sizes) => {
     const units = sizes.map((accountCount) => ({ machine: { accountCount } }));
-    const { accounts, accountsMax } = accountsIn(units, accountsMaxOf(128e9));
+    const { accounts, accountsMax } = accountUsage(units, accountsMaxOf(128e9));
     const bytes = 1.5 * 2 ** 30 + accountsMax * (550 + (209 * sizes[0]!) / accounts);
     expect(bytes / 128e9).toBeCloseTo(0.9, 5);
   },

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import type { TrialBalance } from '../../ledger/books/trial-balance.ts';
+import type { TrialSums } from '../../ledger/books/trial-balance.ts';
 import { TransferWord } from '../../ledger/layout.ts';
 import { CrossingWord } from '../../server/core/unit/open-crossings.ts';
 import { LinkedUnits } from '../testing/linked-units.ts';
@@ -32,7 +32,7 @@ it('a crossing whose far unit decides nothing shows through every server, until 
   expect(sent.statuses).toBeNull();
 
   // A unit that can't seal holds up the whole trial balance, since there is no part of one.
-  const balances: TrialBalance[] = [];
+  const balances: TrialSums[] = [];
   gateway(3).trialBalance(0, (error, balance) => {
     expect(error).toBeNull();
     balances.push(balance!);
@@ -42,7 +42,7 @@ it('a crossing whose far unit decides nothing shows through every server, until 
 
   units.hold(2, false);
   units.until(() => sent.statuses !== null && balances.length === 1);
-  const [{ epoch, ledgers, wrong }] = balances as [TrialBalance];
+  const [{ epoch, ledgers, wrong }] = balances as [TrialSums];
   expect([epoch, wrong]).toEqual([1, []]);
   // The transfer began before the cut and was booked at home after it, so no balance there shows it.
   const pair = ledgers[0]!.pairs.find(({ fromUnit }) => fromUnit === 1)!;

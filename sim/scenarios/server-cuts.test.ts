@@ -1,7 +1,7 @@
 import { expect, it, vi } from 'vitest';
 import { converged } from '../check/settle.ts';
 import { ScenarioLoad } from '../testing/scenario-load.ts';
-import type { Choose } from '../world/disk-file.ts';
+import type { CrashChooser } from '../world/disk-file.ts';
 import { World } from '../world/world.ts';
 
 /**
@@ -38,15 +38,15 @@ function begin(): { world: World; load: ScenarioLoad; go: () => void } {
   return { world, load, go };
 }
 
-const lost: Choose = () => 0;
-const kept: Choose = (options, what) => (what === 'torn' ? 0 : options - 1);
+const lost: CrashChooser = () => 0;
+const kept: CrashChooser = (options, what) => (what === 'torn' ? 0 : options - 1);
 
 interface Cut {
   /** The power is cut after `step` disk operations of this server. */
   readonly at: { readonly server: number; readonly step: number };
   readonly servers: readonly number[];
   /** What the disks keep is drawn if nothing is said. */
-  readonly choose: Choose | undefined;
+  readonly choose: CrashChooser | undefined;
 }
 
 /**

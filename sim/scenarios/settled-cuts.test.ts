@@ -2,11 +2,11 @@ import { isDeepStrictEqual } from 'node:util';
 import { expect, it } from 'vitest';
 import {
   type BalanceSums,
+  type CutAdjustment,
   openRows,
-  type Settlement,
   settleCut,
 } from '../../ledger/books/settle-cut.ts';
-import type { TrialBalance } from '../../ledger/books/trial-balance.ts';
+import type { TrialSums } from '../../ledger/books/trial-balance.ts';
 import { crossingKindOf } from '../../ledger/crossing-kind.ts';
 import { CrossingKind, OpenRowWord } from '../../ledger/layout.ts';
 import {
@@ -145,7 +145,7 @@ function sumsOf(one: BalanceSums & { readonly code: number }): unknown[] {
 }
 
 /** Each case is a settlement, with the open row from which it comes. */
-const CASES: Record<string, (settlement: Settlement, row: Uint32Array) => boolean> = {
+const CASES: Record<string, (settlement: CutAdjustment, row: Uint32Array) => boolean> = {
   expiry: (_, row) => crossingKindOf(row) === CrossingKind.expiry,
   post: (_, row) => has(unpackTransfer(row, OpenRowWord.record), Flag.post),
   void: (_, row) => has(unpackTransfer(row, OpenRowWord.record), Flag.void),
@@ -156,7 +156,7 @@ const CASES: Record<string, (settlement: Settlement, row: Uint32Array) => boolea
 };
 
 /** A customer has one transaction open at a time, so its accounts tell where a settlement is from. */
-function isFrom({ accountId }: Settlement, row: Uint32Array): boolean {
+function isFrom({ accountId }: CutAdjustment, row: Uint32Array): boolean {
   const { debit, credit } = unpackTransfer(row, OpenRowWord.record);
   return accountId === debit || accountId === credit;
 }
@@ -173,7 +173,7 @@ it(`settled sums are those after whole transactions, all acknowledged ones among
   const unseen = new Set(Object.keys(CASES));
   for (let cuts = 0; cuts < (unseen.size > 0 ? CUTS.max : CUTS.min); cuts += 1) {
     const firsts = customers.map(({ acknowledged }) => acknowledged);
-    const taken: TrialBalance[] = [];
+    const taken: TrialSums[] = [];
     const server = 1 + random.below(3);
     world.host(server).serve((to) => to.trialBalance(0, (_, balance) => taken.push(balance!)));
     units.until(() => taken.length > 0);

@@ -1,5 +1,5 @@
 import { beforeEach, describe, expect, it } from 'vitest';
-import type { TrialBalance } from '../../ledger/books/trial-balance.ts';
+import type { TrialSums } from '../../ledger/books/trial-balance.ts';
 import {
   AccountFlag,
   BALANCES_WORDS,
@@ -100,7 +100,7 @@ describe('a spread account', () => {
     expect(found).toContainEqual([fees, 1n, 6n]);
     expect(found).toContainEqual([cash, 300n, 1n]);
 
-    const balances: TrialBalance[] = [];
+    const balances: TrialSums[] = [];
     units.gateway(2).trialBalance(0, (_error, taken) => balances.push(taken!));
     units.until(() => balances.length === 1);
     expect(balances[0]!.wrong).toEqual([]);

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import type { ServerId } from '../../consensus/types.ts';
 import { KEYS_WORDS } from '../../ledger/layout.ts';
 import type { EvenkeelError } from '../../server/core/error.ts';
-import type { Group } from '../../server/core/replication/group.ts';
+import type { RaftGroup } from '../../server/core/replication/group.ts';
 import { World } from '../world/world.ts';
 
 const SECOND_US = 1_000_000;
@@ -16,7 +16,7 @@ const HZ2: ServerId = 2;
 const SH1: ServerId = 3;
 const ALL: readonly ServerId[] = [HZ1, HZ2, SH1];
 
-function groups(world: World, server: ServerId): readonly Group[] {
+function groups(world: World, server: ServerId): readonly RaftGroup[] {
   const { registry, units } = world.host(server).server!;
   return [registry.group, ...units.map((unit) => unit.group)];
 }

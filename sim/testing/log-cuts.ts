@@ -1,6 +1,6 @@
 import { Log, type LogOptions } from '../../server/core/log/log.ts';
 import type { RandomSource } from '../world/disk.ts';
-import type { Choose } from '../world/disk-file.ts';
+import type { CrashChooser } from '../world/disk-file.ts';
 import { dump, IDENTITY, type LogRun, modelOf, prefixOf, writeTo } from './log-run.ts';
 import { oddSectorStates, powerCutStates } from './power-cut-states.ts';
 import { SteppedDisk } from './stepped-disk.ts';
@@ -149,9 +149,10 @@ export class PowerCutTester {
   }
 }
 
-const first: Choose = () => 0;
-const last: Choose = (options) => options - 1;
-const half: Choose = (options, what) => (what === 'begun' ? 1 : what === 'done' ? 0 : options >> 1);
+const first: CrashChooser = () => 0;
+const last: CrashChooser = (options) => options - 1;
+const half: CrashChooser = (options, what) =>
+  what === 'begun' ? 1 : what === 'done' ? 0 : options >> 1;
 
 /**
  * Returns every legal content of a log that has recovered between `least` and `most` of the run's

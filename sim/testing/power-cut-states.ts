@@ -1,8 +1,8 @@
 import type { RandomSource, SimDisk } from '../world/disk.ts';
-import type { Choose } from '../world/disk-file.ts';
+import type { CrashChooser } from '../world/disk-file.ts';
 import { SteppedDisk } from './stepped-disk.ts';
 
-type Left = (choose: Choose) => SteppedDisk;
+type Left = (choose: CrashChooser) => SteppedDisk;
 
 /**
  * Yields independent copies of the disk in the states that a power cut could leave: all of them if
@@ -46,7 +46,7 @@ export function* oddSectorStates(disk: SimDisk): Generator<SteppedDisk> {
 function cutOf(disk: SimDisk): { count: number; left: Left } {
   const before = new SteppedDisk(disk).disk;
   before.abandon();
-  const left = (choose: Choose) => {
+  const left = (choose: CrashChooser) => {
     const after = new SteppedDisk(before);
     after.disk.cutPower(choose);
     return after;
@@ -76,7 +76,7 @@ function* everyPath(left: Left): Generator<SteppedDisk> {
   }
 }
 
-function wholeSectors(choose: (options: number) => number): Choose {
+function wholeSectors(choose: (options: number) => number): CrashChooser {
   return (options, what) => (what === 'torn' ? 0 : choose(options));
 }
 
@@ -84,7 +84,7 @@ function wholeSectors(choose: (options: number) => number): Choose {
  * Returns the choices for a power cut in which the sector `odd` alone is kept or lost, unlike the
  * `others`. With `tornHow` it is torn instead.
  */
-function allBut(odd: number, others: 'lost' | 'kept', tornHow: number | null): Choose {
+function allBut(odd: number, others: 'lost' | 'kept', tornHow: number | null): CrashChooser {
   let sector = -1;
   return (options, what) => {
     switch (what) {

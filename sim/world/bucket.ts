@@ -2,7 +2,7 @@ import type { ServerId } from '../../consensus/types.ts';
 import {
   type ArbiterRecord,
   type Bucket,
-  decodeRecord,
+  decodeDecision,
 } from '../../server/core/arbiter/records.ts';
 import type { Random } from './random.ts';
 import type { Scheduler } from './scheduler.ts';
@@ -61,7 +61,7 @@ export class SimBucket {
   #create(key: string, text: string): boolean {
     if (this.#objects.has(key)) return false;
     this.#objects.set(key, text);
-    const record = decodeRecord(text)!;
+    const record = decodeDecision(text)!;
     this.records.push(record);
     if (record.generation >= (this.newest?.generation ?? 0)) this.newest = record;
     this.#created(record);

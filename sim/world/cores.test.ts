@@ -1,11 +1,11 @@
 import { expect, test } from 'vitest';
-import { Cores } from './cores.ts';
+import { CpuCores } from './cores.ts';
 import { Random } from './random.ts';
 import { Scheduler } from './scheduler.ts';
 
 function ends(count: number, tasksUs: readonly number[]): number[] {
   const scheduler = new Scheduler(new Random(1, 'order'));
-  const cores = new Cores(scheduler, count);
+  const cores = new CpuCores(scheduler, count);
   const endsUs: number[] = [];
   for (const [i, us] of tasksUs.entries()) {
     cores.run(

@@ -20,7 +20,7 @@ interface Task {
  * Simulated CPU cores with round-robin scheduling. A fractional number of cores acts like a
  * container's CPU quota.
  */
-export class Cores {
+export class CpuCores {
   readonly #scheduler: Scheduler;
   readonly #count: number;
   #free: number;

@@ -68,6 +68,6 @@ export const costsSchema = z.strictObject({
  * loop takes the sum of the costs of its inputs and outputs. `evenkeel bench calibrate` measures
  * the costs and writes costs.json.
  */
-export type Costs = z.infer<typeof costsSchema>;
+export type SimCosts = z.infer<typeof costsSchema>;
 
-export const COSTS: Costs = costsSchema.parse(measured);
+export const COSTS: SimCosts = costsSchema.parse(measured);

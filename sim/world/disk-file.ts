@@ -29,7 +29,7 @@ export type CrashChoice =
  * Makes one random decision of a simulated crash, as a number from 0 to `options - 1`. 0 means the
  * durable state (or not torn), and the last option what the process had written.
  */
-export type Choose = (options: number, what: CrashChoice) => number;
+export type CrashChooser = (options: number, what: CrashChoice) => number;
 
 /**
  * An undo record: the state before a write that no sync has covered. `write` is its sequence
@@ -299,7 +299,7 @@ export class SimFile {
    * Applies a power cut, in which `choose` decides what survives. Returns false if the file is
    * gone.
    */
-  cutPower(choose: Choose): boolean {
+  cutPower(choose: CrashChooser): boolean {
     if (!this.#nameDurable && choose(2, 'name') === 0) return false;
     if (this.maybeRemoved && choose(2, 'removal') === 1) return false;
     this.maybeRemoved = false;
@@ -318,7 +318,7 @@ export class SimFile {
     return true;
   }
 
-  #cutSector(sector: number, choose: Choose): void {
+  #cutSector(sector: number, choose: CrashChooser): void {
     const versions = this.#versions(sector);
     const last = versions.length - 1;
     const chosen = choose(last + 1, 'sector');
@@ -385,7 +385,7 @@ function failedRanges(range: UndoRange): UndoRange[] {
  * Returns a sector torn while `to` was overwriting `from`: a prefix or a suffix is new, or all is
  * garbage.
  */
-function tear(from: Uint8Array, to: Uint8Array, choose: Choose): Uint8Array {
+function tear(from: Uint8Array, to: Uint8Array, choose: CrashChooser): Uint8Array {
   const torn = from.slice();
   const at = choose(SECTOR_BYTES, 'tornAt');
   const how = choose(3, 'tornHow');

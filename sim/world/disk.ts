@@ -1,6 +1,6 @@
 import type { Disk, DiskDone, DiskWrite } from '../../server/core/disk.ts';
 import { DiskError } from '../../server/core/disk.ts';
-import { type Choose, SimFile } from './disk-file.ts';
+import { type CrashChooser, SimFile } from './disk-file.ts';
 
 /** Decides how long a simulated disk operation takes. It must call `complete` once, later. */
 export type ScheduleDisk = (
@@ -249,7 +249,7 @@ export class SimDisk implements Disk {
    * Simulates the death of the process, with `choose` deciding which prefix of the queued
    * operations was performed. Always choosing the last option performs all of them.
    */
-  killProcess(choose: Choose): void {
+  killProcess(choose: CrashChooser): void {
     for (const operation of this.#endProcess()) {
       if (choose(2, 'begun') === 0) break;
       if (operation.kind === 'remove') this.#files.delete(operation.name);
@@ -269,7 +269,7 @@ export class SimDisk implements Disk {
   }
 
   /** Simulates a power cut, in which `choose` decides what survives of the unsynced state. */
-  cutPower(choose: Choose): void {
+  cutPower(choose: CrashChooser): void {
     this.abandon();
     for (const name of this.list()) {
       if (this.#files.get(name)!.isLiedAbout) this.counts.liesMet += 1;

@@ -1,7 +1,7 @@
-import type { Cores } from './cores.ts';
+import type { CpuCores } from './cores.ts';
 
 export interface EventLoopOptions<Input> {
-  readonly cores: Cores;
+  readonly cores: CpuCores;
   /** Label of this thread's events in the run hash, which fingerprints a simulation. */
   readonly label: number;
   /** Maximum number of inputs that one round of the loop handles. */

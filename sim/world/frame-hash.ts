@@ -1,6 +1,6 @@
 import type { Message } from '../../consensus/types.ts';
 import type { PeerMessage } from '../../server/core/peers/messages.ts';
-import { hashOf, mix, mixWide } from './run-hash.ts';
+import { fnv1a, mix, mixWide } from './run-hash.ts';
 
 /**
  * Mixes a frame of peer messages into `hash`. It covers only the key fields, which is enough to
@@ -35,7 +35,7 @@ function hashRaft(hash: number, message: Message): number {
 }
 
 function codes<Type extends string>(types: Readonly<Record<Type, true>>): Record<Type, number> {
-  const entries = (Object.keys(types) as Type[]).map((type) => [type, hashOf(type)]);
+  const entries = (Object.keys(types) as Type[]).map((type) => [type, fnv1a(type)]);
   return Object.fromEntries(entries) as Record<Type, number>;
 }
 

@@ -14,13 +14,13 @@ import { Server, type ServerOptions } from '../../server/core/server/server.ts';
 import type { Topology } from '../../server/core/topology.ts';
 import { SimulatedBooks, type SimulatedBooksOptions } from '../books/books.ts';
 import { quantile } from '../report/quantile.ts';
-import type { Cores } from './cores.ts';
-import type { Costs } from './costs.ts';
+import type { CpuCores } from './cores.ts';
+import type { SimCosts } from './costs.ts';
 import { SimDisk } from './disk.ts';
-import type { Choose } from './disk-file.ts';
+import type { CrashChooser } from './disk-file.ts';
 import { HostClock } from './host-clock.ts';
 import { Random } from './random.ts';
-import { hashOf, mix } from './run-hash.ts';
+import { fnv1a, mix } from './run-hash.ts';
 import type { Scheduler } from './scheduler.ts';
 import { ServedGateway, type SimCaller } from './served-gateway.ts';
 import { StreamReader } from './stream-reader.ts';
@@ -87,14 +87,14 @@ export interface HostOptions {
 
 /** The resources that make a simulated host's work take time: costs, CPU cores and disk. */
 export interface CostModel {
-  readonly costs: Costs;
+  readonly costs: SimCosts;
   /** The CPU cores on which the host's threads run. */
-  readonly cores: Cores;
+  readonly cores: CpuCores;
   /**
    * The disk that all hosts share, modelled as a single core so that it performs one operation at a
    * time. Null if each host has its own.
    */
-  readonly sharedDisk: Cores | null;
+  readonly sharedDisk: CpuCores | null;
 }
 
 type EventKind = 'tick' | 'turn' | 'disk' | 'books' | 'doors' | 'fatal';
@@ -192,7 +192,7 @@ export class Host {
     this.zone = options.server.zone;
     this.release = options.server.release;
     this.#clock = new HostClock(options.scheduler);
-    const label = (of: EventKind) => hashOf(`server ${this.id} ${of}`);
+    const label = (of: EventKind) => fnv1a(`server ${this.id} ${of}`);
     this.#labels = {
       tick: label('tick'),
       turn: label('turn'),
@@ -299,7 +299,7 @@ export class Host {
    * whether an SQLite commit in progress survives. `choose` decides what the disk keeps, and is
    * random by default.
    */
-  kill(booksInFlight: 'lost' | 'kept' = 'lost', choose?: Choose): void {
+  kill(booksInFlight: 'lost' | 'kept' = 'lost', choose?: CrashChooser): void {
     if (this.#server === null) throw new Error(`server ${this.id} is not running`);
     this.#server.stop();
     this.#processEnded();

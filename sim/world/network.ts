@@ -3,7 +3,7 @@ import type { Lane, PeerMessage } from '../../server/core/peers/messages.ts';
 import { hashFrame } from './frame-hash.ts';
 import { frameBytes } from './frame-size.ts';
 import type { Random } from './random.ts';
-import { hashOf, mix } from './run-hash.ts';
+import { fnv1a, mix } from './run-hash.ts';
 import type { Scheduler } from './scheduler.ts';
 
 /** The one-way latency and jitter of a healthy network link. */
@@ -385,7 +385,7 @@ const NO_COUNTS: LinkCounts = {
 
 function newStream(from: ServerId, to: ServerId, lane: Lane): StreamState {
   return {
-    label: hashOf(`${from}>${to} ${lane}`),
+    label: fnv1a(`${from}>${to} ${lane}`),
     connection: { arrivesUntilUs: Number.POSITIVE_INFINITY },
     lastArrivalUs: 0,
     waiting: [],

@@ -13,7 +13,7 @@ export function mixWide(hash: number, value: number): number {
 }
 
 /** Returns the 32-bit FNV-1a hash of a string. */
-export function hashOf(text: string): number {
+export function fnv1a(text: string): number {
   let hash = 0x811c_9dc5;
   for (let i = 0; i < text.length; i += 1) {
     hash = Math.imul(hash ^ text.charCodeAt(i), 0x0100_0193);

@@ -1,5 +1,5 @@
 import type { Random } from './random.ts';
-import { hashOf, mix, mixWide } from './run-hash.ts';
+import { fnv1a, mix, mixWide } from './run-hash.ts';
 
 interface Event {
   timeUs: number;
@@ -59,7 +59,7 @@ export class Scheduler {
 
   /** Mixes a fact into the run hash, so that runs that differ in it get different hashes. */
   record(fact: string | number): void {
-    this.#hash = mix(this.#hash, typeof fact === 'number' ? fact : hashOf(fact));
+    this.#hash = mix(this.#hash, typeof fact === 'number' ? fact : fnv1a(fact));
   }
 
   /**
@@ -104,7 +104,7 @@ export class Scheduler {
       isFixed,
       tieBreak: this.#random.next(),
       sequence: this.#sequence,
-      label: typeof label === 'number' ? label : hashOf(label),
+      label: typeof label === 'number' ? label : fnv1a(label),
       run,
     });
   }

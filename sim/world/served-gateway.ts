@@ -6,8 +6,8 @@ import type {
   AdmissionQueues,
 } from '../../server/core/gateway/admission-queues.ts';
 import type {
+  Callback,
   CrossingsQuery,
-  Done,
   EarlyResults,
   ErasureDone,
   ErasureRequest,
@@ -20,9 +20,9 @@ import type {
   TrialBalanceDone,
 } from '../../server/core/gateway/api.ts';
 import type {
-  AccountQuery,
+  AccountFilter,
   AccountTransfersRequest,
-  TransferQuery,
+  TransferFilter,
 } from '../../server/core/reads/query.ts';
 import type { StreamReader } from './stream-reader.ts';
 
@@ -158,11 +158,11 @@ export class ServedGateway implements Gateway {
     );
   }
 
-  queryAccounts(query: AccountQuery, done: PageDone): RequestHandle {
+  queryAccounts(query: AccountFilter, done: PageDone): RequestHandle {
     return this.#readPage(done, (finish) => this.#gateway.queryAccounts(query, finish));
   }
 
-  queryTransfers(query: TransferQuery, done: PageDone): RequestHandle {
+  queryTransfers(query: TransferFilter, done: PageDone): RequestHandle {
     return this.#readPage(done, (finish) => this.#gateway.queryTransfers(query, finish));
   }
 
@@ -213,14 +213,14 @@ export class ServedGateway implements Gateway {
     bytes: number,
     events: number,
     none: NoInfer<Result>,
-    done: Done<Result>,
+    done: Callback<Result>,
     start: Start<Result>,
   ): RequestHandle {
     const { caller, reader, onRequest, respond } = this.#options;
     let cancelled = false;
     let ticket: AdmissionTicket | null = null;
     let handle: RequestHandle | null = null;
-    const reply: Done<Result> = (error, answer) =>
+    const reply: Callback<Result> = (error, answer) =>
       respond(() => {
         if (!cancelled) done(error, answer);
       });
@@ -258,4 +258,4 @@ export class ServedGateway implements Gateway {
   }
 }
 
-type Start<Result = Uint32Array> = (finish: Done<Result>) => RequestHandle;
+type Start<Result = Uint32Array> = (finish: Callback<Result>) => RequestHandle;

@@ -1,11 +1,11 @@
-import type { Cores } from './cores.ts';
-import type { Costs } from './costs.ts';
+import type { CpuCores } from './cores.ts';
+import type { SimCosts } from './costs.ts';
 import { EventLoop } from './event-loop.ts';
 import { RoundWork } from './work.ts';
 
 export interface ThreadsOptions {
-  readonly costs: Costs;
-  readonly cores: Cores;
+  readonly costs: SimCosts;
+  readonly cores: CpuCores;
   /** Labels of the two threads' events in the run hash, which fingerprints a simulation. */
   readonly labels: { readonly turn: number; readonly books: number };
   /**

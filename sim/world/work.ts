@@ -3,7 +3,7 @@ import { readEntry } from '../../ledger/entry.ts';
 import { EntryUnpacker } from '../../ledger/packed-entry.ts';
 import type { PeerMessage } from '../../server/core/peers/messages.ts';
 import { REGISTRY_UNIT } from '../../server/core/topology.ts';
-import type { Costs } from './costs.ts';
+import type { SimCosts } from './costs.ts';
 import { frameBytes } from './frame-size.ts';
 
 /**
@@ -54,7 +54,7 @@ export class RoundWork {
   }
 
   /** Returns the CPU time of the counted work, in µs. */
-  us({ logic }: Costs): number {
+  us({ logic }: SimCosts): number {
     return (
       this.iterations * logic.turnUs +
       this.tickUnits * logic.tickUnitUs +

@@ -16,9 +16,9 @@ import { SimulatedBackup } from '../books/backup.ts';
 import type { SimulatedBooksOptions } from '../books/books.ts';
 import { BooksFolder } from '../books/folder.ts';
 import { SimBucket } from './bucket.ts';
-import { Cores } from './cores.ts';
-import type { Costs } from './costs.ts';
-import type { Choose } from './disk-file.ts';
+import { CpuCores } from './cores.ts';
+import type { SimCosts } from './costs.ts';
+import type { CrashChooser } from './disk-file.ts';
 import { type CostModel, Host } from './host.ts';
 import { type LinkModel, Network } from './network.ts';
 import { Random } from './random.ts';
@@ -56,7 +56,7 @@ export interface WorldOptions {
    * The cost model for CPU and disk. Without it CPU time is free, and each input is handled at
    * once.
    */
-  readonly costs?: Costs;
+  readonly costs?: SimCosts;
   /**
    * Number of CPU cores of one machine that all servers share, along with its disk. May be a
    * fraction. If unset, each thread has its own core and each server its own disk.
@@ -117,7 +117,7 @@ export class World {
   readonly bucket: SimBucket;
   readonly backup: SimulatedBackup;
   /** The simulated CPU cores on which all threads run. */
-  readonly cores: Cores;
+  readonly cores: CpuCores;
   readonly farCity: string;
   readonly #options: WorldOptions;
   readonly #folder: BooksFolder;
@@ -192,8 +192,8 @@ export class World {
       options.watch?.recorded(this, record),
     );
     const { costs, sharedCores } = options;
-    this.cores = new Cores(this.scheduler, sharedCores ?? Number.POSITIVE_INFINITY);
-    const sharedDisk = sharedCores === undefined ? null : new Cores(this.scheduler, 1);
+    this.cores = new CpuCores(this.scheduler, sharedCores ?? Number.POSITIVE_INFINITY);
+    const sharedDisk = sharedCores === undefined ? null : new CpuCores(this.scheduler, 1);
     this.#costModel = costs === undefined ? null : { costs, cores: this.cores, sharedDisk };
     this.#places = [...this.#topology.servers, ...later];
     this.#members = new Set(this.#topology.servers.map(({ id }) => id));
@@ -337,7 +337,7 @@ export class World {
   }
 
   /** Cuts a server's power. Its peers notice the closed connections a little later. */
-  kill(id: ServerId, booksInFlight: 'lost' | 'kept' = 'lost', choose?: Choose): void {
+  kill(id: ServerId, booksInFlight: 'lost' | 'kept' = 'lost', choose?: CrashChooser): void {
     const host = this.host(id);
     const isConnected = host.server !== null;
     host.kill(booksInFlight, choose);

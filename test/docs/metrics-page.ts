@@ -1,7 +1,7 @@
 // Generates docs/reference/metrics.md from the definitions of the servers' and the jobs' metrics.
 
 import { HISTOGRAMS, METRICS } from '../../server/api/metrics/metrics.ts';
-import { metricsOf } from '../../tools/feed/metrics.ts';
+import { feedMetrics } from '../../tools/feed/metrics.ts';
 import { witnessMetrics } from '../../tools/witness/metrics.ts';
 import { table } from './markdown.ts';
 
@@ -53,7 +53,7 @@ function serverRows(): Row[] {
 
 /** A feed defines its metrics while it writes them, so they are read from a scrape. */
 async function feedRows(): Promise<Row[]> {
-  const { body } = await metricsOf('example', {
+  const { body } = await feedMetrics('example', {
     clusterId: '',
     isTargetUp: true,
     targetFailures: 0,

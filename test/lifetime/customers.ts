@@ -23,7 +23,7 @@ import {
   TransferFlag,
   voidOf,
 } from '../../client/index.ts';
-import type { Random } from '../../tools/migrate/generate/random.ts';
+import type { BankRandom } from '../../tools/migrate/generate/random.ts';
 import { type Debt, INSTALMENTS, type Model, PERIOD_DAYS, ROUND } from './model.ts';
 import type { Office } from './office.ts';
 import { bankOrder, LEDGER, type Order, payment } from './orders.ts';
@@ -64,13 +64,13 @@ export class Customers {
   institution!: Institution;
   readonly #office: Office;
   readonly model: Model;
-  readonly random: Random;
+  readonly random: BankRandom;
   readonly #holds: { transfer: NewTransfer; from: bigint; to: bigint }[] = [];
   #unanswered: Order | null = null;
   #isRunning = false;
   #loop = Promise.resolve();
 
-  constructor(office: Office, model: Model, random: Random) {
+  constructor(office: Office, model: Model, random: BankRandom) {
     [this.#office, this.model, this.random] = [office, model, random];
   }
 

@@ -1,5 +1,5 @@
 import type { Day } from '../../bank/index.ts';
-import type { Random } from '../../tools/migrate/generate/random.ts';
+import type { BankRandom } from '../../tools/migrate/generate/random.ts';
 import type { Litewitness } from '../live/support/litewitness.ts';
 import type { Customers } from './customers.ts';
 import type { Model } from './model.ts';
@@ -25,7 +25,7 @@ export interface LifeSetting {
 /** The state of one lifetime run, which its steps and checks share. */
 export interface Life {
   readonly setting: LifeSetting;
-  readonly random: Random;
+  readonly random: BankRandom;
   readonly office: Office;
   readonly customers: Customers;
   readonly model: Model;

@@ -5,7 +5,7 @@ import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { inspect, parseArgs } from 'node:util';
 import { parseDay } from '../../bank/index.ts';
-import { Random } from '../../tools/migrate/generate/random.ts';
+import { BankRandom } from '../../tools/migrate/generate/random.ts';
 import { parseWhole } from '../../tools/terminal/parse.ts';
 import { EVENKEEL } from '../live/support/command.ts';
 import { PREVIOUS_RELEASE, unpackRelease } from '../live/support/releases.ts';
@@ -65,7 +65,7 @@ function readOptions(): Options {
 }
 
 async function live(root: string): Promise<void> {
-  const random = new Random(seed);
+  const random = new BankRandom(seed);
   const setting: LifeSetting = {
     rights: random.pick(['off', 'on', 'four eyes']),
     servers: random.pick([3, 3, 3, 5]),
@@ -73,7 +73,7 @@ async function live(root: string): Promise<void> {
     isEncrypted: random.chance(0.4),
     hasArbiter: random.chance(0.3),
     // A source of their own leaves the rest of the life the same, whether they are given or drawn.
-    spareUnits: spareUnits ?? new Random(seed + 2).pick([0, 0, 0, 0, 0, 2, 3, 3]),
+    spareUnits: spareUnits ?? new BankRandom(seed + 2).pick([0, 0, 0, 0, 0, 2, 3, 3]),
   };
   console.log(`seed ${seed}: ${JSON.stringify(setting)}`);
   const life = await begin(root, setting, random);
@@ -105,7 +105,7 @@ async function live(root: string): Promise<void> {
   );
 }
 
-async function begin(root: string, setting: LifeSetting, random: Random): Promise<Life> {
+async function begin(root: string, setting: LifeSetting, random: BankRandom): Promise<Life> {
   execFileSync('ip', ['link', 'set', 'lo', 'up']);
   for (const folder of ['etc', 'var']) mkdirSync(join(root, folder));
   if (setting.hasBucket || setting.hasArbiter)
@@ -119,7 +119,7 @@ async function begin(root: string, setting: LifeSetting, random: Random): Promis
   const life: Life = {
     ...{ setting, random, office, model, firstDay, onFailure: fail },
     // The number of orders depends on the timing, so they draw from a source of their own.
-    customers: new Customers(office, model, new Random(seed + 1)),
+    customers: new Customers(office, model, new BankRandom(seed + 1)),
     ...{ machines: 0, clusters: 1, certifiedOn: firstDay, cuts: [], horizon: null },
     ...{ blocks: new Map(), erased: new Set(), hasSucceeded: false, archived: null, witness: null },
     feed: { folder: 'lake-1', from: 0, flags: '' },

@@ -18,7 +18,7 @@ import { consoleUrlOf } from '../../live/cluster/cluster-plan.ts';
 import { LocalCluster } from '../../live/cluster/local-cluster.ts';
 import { until } from '../../live/until.ts';
 import { TOLERANT } from '../../server/system/config/testing/stalls.ts';
-import { pageOf } from '../../sim/report/page/page.ts';
+import { runPage } from '../../sim/report/page/page.ts';
 import { reportOf } from '../../sim/report/report.ts';
 import { failover } from '../../sim/report/testing/failover.ts';
 import {
@@ -158,7 +158,7 @@ function reportFile(): string {
   const file = join(folder, 'report.html');
   writeFileSync(
     file,
-    `${pageOf(reportOf(failover(), judged))}<script>document.title = 'ran'</script>`,
+    `${runPage(reportOf(failover(), judged))}<script>document.title = 'ran'</script>`,
   );
   return file;
 }

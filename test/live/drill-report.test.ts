@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { pageOf } from '../../sim/report/page/page.ts';
+import { runPage } from '../../sim/report/page/page.ts';
 import { reportOf } from '../../sim/report/report.ts';
 import { failover, faultSeen } from '../../sim/report/testing/failover.ts';
 import { openPage, startBrowser, WITHOUT_BROWSER } from './support/browser.ts';
@@ -31,7 +31,7 @@ test("a drill's report has a legible timeline on its first screen, on a phone to
   context.skip(WITHOUT_BROWSER !== null, WITHOUT_BROWSER ?? '');
   const browser = await startBrowser(context.onTestFinished);
   const page = await openPage(browser, 'about:blank');
-  await page.setContent(pageOf(REPORT));
+  await page.setContent(runPage(REPORT));
   await page.evaluate(`document.querySelectorAll('details').forEach((one) => one.open = true)`);
   for (const width of [390, 1_280]) {
     await page.setViewportSize({ width, height: 800 });

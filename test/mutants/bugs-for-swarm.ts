@@ -139,7 +139,7 @@ export const SWARM_BUGS = allOf<SwarmBug>({
     {
       name: 'overtakes-flush',
       fault: 'What needs no sync itself is said at once, though it rests on a flush under way.',
-      in: 'Group.#runOrDefer',
+      in: 'RaftGroup.#runOrDefer',
       find: '&& this.#unflushed === 0',
       replace: '',
       quick: true,

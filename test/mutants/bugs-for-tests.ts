@@ -349,7 +349,7 @@ export const TEST_BUGS = allOf<TestBug>({
     {
       name: 'needed-flush-waits',
       fault: 'A far server puts its flushes off although commits wait for them.',
-      in: 'Group.#isUnawaited',
+      in: 'RaftGroup.#isUnawaited',
       find: 'commit < before || commit === durableCommit',
       replace: 'entries.length === 0',
       test: 'the far server flushes at once when commits need it',
@@ -372,7 +372,7 @@ export const TEST_BUGS = allOf<TestBug>({
       name: 'commit-before-entries',
       fault:
         'The commit is written before the entries it commits: after a crash the log cannot be read.',
-      in: 'Group.collect',
+      in: 'RaftGroup.collect',
       find: 'if (output.entries.length > 0)',
       replace:
         'if (output.hardState !== null) this.#log.setHardState(this.unit, output.hardState); if (output.entries.length > 0)',
@@ -459,7 +459,7 @@ export const TEST_BUGS = allOf<TestBug>({
     {
       name: 'repair-skips-an-entry',
       fault: 'After a repair the first entry beyond the new books is passed over too.',
-      in: 'Group.#skipForRepair',
+      in: 'RaftGroup.#skipForRepair',
       find: 'entry.index <= index',
       replace: 'entry.index <= index + 1',
       test: 'a repaired replica applies the entries that were committed during its snapshot transfer',

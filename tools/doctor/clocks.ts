@@ -1,5 +1,5 @@
 import { CLOCK_OFF_MS_MAX } from '../../server/core/limits.ts';
-import type { Inspection } from '../../server/node/process/inspect-server.ts';
+import type { PortInspection } from '../../server/node/process/inspect-server.ts';
 import type { ServerConfig } from '../../server/system/config/config.ts';
 import { type DoctorFinding, fail, ok, orOk, warn } from './finding.ts';
 import { responsesOf } from './responses.ts';
@@ -13,7 +13,7 @@ const SYNCHRONISE = 'check that NTP synchronizes the clocks on all machines';
  */
 export function clockFindings(
   config: ServerConfig,
-  visits: readonly Inspection[],
+  visits: readonly PortInspection[],
 ): DoctorFinding[] {
   const responses = responsesOf(config, visits);
   const others = responses.filter(({ topology }) => topology.serverId !== config.server);

@@ -6,7 +6,7 @@ import { AddedObject } from '../../server/books/upgrade/old-schema.ts';
 import { lackOfSpace, planConversion } from '../../server/books/upgrade/plan.ts';
 import { EvenkeelError } from '../../server/core/error.ts';
 import type { ServerConfig } from '../../server/system/config/config.ts';
-import { type DoctorFinding, fail, ok, reasonOf, warn } from './finding.ts';
+import { bareMessage, type DoctorFinding, fail, ok, warn } from './finding.ts';
 import { bytesText, durationText } from './forecast.ts';
 
 /**
@@ -31,6 +31,10 @@ export function conversionFinding({ dataDir, units, server }: ServerConfig): Doc
     // Its schema doesn't change, so an added object is a real failure.
     if (error instanceof EvenkeelError && error.cause instanceof AddedObject)
       return fail('conversion', error.message, `drop what was added, or ${replaceHint(server)}`);
-    return warn('conversion', reasonOf(error), "try again, or run 'evenkeel verify-books' on it");
+    return warn(
+      'conversion',
+      bareMessage(error),
+      "try again, or run 'evenkeel verify-books' on it",
+    );
   }
 }

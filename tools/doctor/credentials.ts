@@ -9,7 +9,7 @@ import { hostAndPort } from '../../server/system/net/host-and-port.ts';
 import { timeText } from '../../server/system/tls/certificate.ts';
 import { endingSoon } from '../../server/system/tls/expiry.ts';
 import type { ServerTls } from '../../server/system/tls/server-tls.ts';
-import { type DoctorFinding, fail, ok, reasonOf, warn } from './finding.ts';
+import { bareMessage, type DoctorFinding, fail, ok, warn } from './finding.ts';
 
 const RENEW =
   "install a new certificate and key, for example from 'evenkeel cert server' (docs/operate/security.md)";
@@ -39,7 +39,7 @@ export async function checkCredentials(config: ServerConfig): Promise<Credential
     findings.push(
       fail(
         'certificates',
-        reasonOf(error),
+        bareMessage(error),
         'fix the files that tls names (docs/operate/security.md)',
       ),
     );
@@ -48,13 +48,17 @@ export async function checkCredentials(config: ServerConfig): Promise<Credential
   try {
     if (audit.enabled && audit.secretFile !== undefined) keys = AuditKeys.read(audit.secretFile);
   } catch (error) {
-    findings.push(fail('files', reasonOf(error), "give this user a copy of the cluster's secret"));
+    findings.push(
+      fail('files', bareMessage(error), "give this user a copy of the cluster's secret"),
+    );
   }
   try {
     const issuers = await Issuers.open(access, () => {});
     findings.push(...(await Promise.all(issuers?.all.map(keysFinding) ?? [])));
   } catch (error) {
-    findings.push(fail('files', reasonOf(error), "install the identity provider's JWK set or CA"));
+    findings.push(
+      fail('files', bareMessage(error), "install the identity provider's JWK set or CA"),
+    );
   }
   return { tls: tls?.state.filesProblem === '' ? tls : null, keys, findings };
 }
@@ -76,7 +80,7 @@ async function keysFinding({ issuer, keys }: JwtVerifier): Promise<DoctorFinding
 
 function certificateFinding({ state }: ServerTls): DoctorFinding {
   const { filesProblem, expiresAtMs } = state;
-  if (filesProblem !== '') return fail('certificates', reasonOf(filesProblem), RENEW);
+  if (filesProblem !== '') return fail('certificates', bareMessage(filesProblem), RENEW);
   const until = timeText(expiresAtMs);
   const endMs = endingSoon(state, Date.now());
   return endMs !== null

@@ -9,7 +9,7 @@ import {
   isMemoryFileSystem,
   noticeIn,
 } from '../../server/system/files/data-folder.ts';
-import { type DoctorFinding, fail, ok, reasonOf, warn } from './finding.ts';
+import { bareMessage, type DoctorFinding, fail, ok, warn } from './finding.ts';
 
 const MIB = 1 << 20;
 /** Linux's `statfs` type numbers of NFS, SMB and CIFS. */
@@ -54,7 +54,7 @@ function folderFinding(config: ServerConfig, path: string, existing: string): Do
     }
     return ok('disk', `${path} ${isOwn ? 'belongs to this server' : 'is new'}`);
   } catch (error) {
-    return fail('disk', reasonOf(error), 'correct dataDir');
+    return fail('disk', bareMessage(error), 'correct dataDir');
   }
 }
 
@@ -101,7 +101,7 @@ export function restoredFindings(config: ServerConfig, keys: AuditKeys | null): 
     if (keys !== null) assertRestoredBooks(config, keys);
     return [];
   } catch (error) {
-    const [what, ...todo] = reasonOf(error).split('; ');
+    const [what, ...todo] = bareMessage(error).split('; ');
     return [fail('disk', what!, todo.join('; '))];
   }
 }

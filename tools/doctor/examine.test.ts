@@ -7,7 +7,7 @@ import { freePorts } from '../../live/cluster/free-ports.ts';
 import { DAY_MS } from '../../proto/time.ts';
 import { stored } from '../../server/books/testing/old-books.ts';
 import { CLUSTER_VERSION_MIN } from '../../server/core/release.ts';
-import type { Inspection } from '../../server/node/process/inspect-server.ts';
+import type { PortInspection } from '../../server/node/process/inspect-server.ts';
 import { ServerProcess } from '../../server/node/process/server-process.ts';
 import { VERSION } from '../../server/node/process/version.ts';
 import { loadConfig } from '../../server/system/config/config.ts';
@@ -200,7 +200,7 @@ it('compares a configuration with a server that runs', async () => {
 function answerOf(
   serverId: number,
   { aheadMs = 0, clockErrorMs = 0n, version = VERSION, ruleVersion = CLUSTER_VERSION_MIN },
-): Inspection {
+): PortInspection {
   const topology = {
     clusterId: CLUSTER,
     serverId,
@@ -208,12 +208,12 @@ function answerOf(
     ruleVersion,
     program: { version },
   };
-  return { users: { topology, aheadMs } } as Inspection;
+  return { users: { topology, aheadMs } } as PortInspection;
 }
 
 it('checks clocks, versions and open files', () => {
   const config = loadConfig(path('1.json'), {}, {});
-  const clocks = (...visits: Inspection[]) => textOf(clockFindings(config, visits));
+  const clocks = (...visits: PortInspection[]) => textOf(clockFindings(config, visits));
   expect(clocks(answerOf(1, {}))).toMatch(/^warn/);
   expect(clocks(answerOf(2, { aheadMs: 500 }))).toMatch(/^ok/);
   expect(clocks(answerOf(2, { aheadMs: -501 }))).toMatch(

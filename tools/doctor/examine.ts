@@ -1,5 +1,5 @@
 import { inspectServer } from '../../server/node/process/inspect-server.ts';
-import { membersOf } from '../../server/node/process/members.ts';
+import { namedServers } from '../../server/node/process/members.ts';
 import { loadConfig, type ServerConfig } from '../../server/system/config/config.ts';
 import { clockFindings } from './clocks.ts';
 import { conversionFinding } from './conversion.ts';
@@ -8,7 +8,7 @@ import { diskFindings, restoredFindings } from './disk.ts';
 import { encryptionFinding } from './encryption.ts';
 import { bankFindings, exposureFindings, settingFindings } from './exposure.ts';
 import { fileFindings } from './files.ts';
-import { type DoctorFinding, fail, ok, reasonOf, warn } from './finding.ts';
+import { bareMessage, type DoctorFinding, fail, ok, warn } from './finding.ts';
 import { forecastFindings } from './forecast.ts';
 import { openFilesFinding, openFilesMax } from './open-files.ts';
 import { portFindings } from './ports.ts';
@@ -26,7 +26,7 @@ export async function runDoctor(
   try {
     config = loadConfig(...source);
   } catch (error) {
-    const [file, ...problems] = reasonOf(error).split('\n  ');
+    const [file, ...problems] = bareMessage(error).split('\n  ');
     const hint = 'correct it: nothing else is checked until then';
     return problems.map((problem) => fail('configuration', `${file}: ${problem}`, hint));
   }
@@ -49,7 +49,7 @@ export async function runDoctor(
     );
     return [...onMachine, ...exposureFindings(config, []), skipped];
   }
-  const members = membersOf(config, null);
+  const members = namedServers(config, null);
   const self = members.find(({ id }) => id === config.server)!;
   const here = { ...self, address: config.listen, peerAddress: config.peerListen };
   // Also probe this server at its published addresses, if they differ from those that it listens

@@ -1,4 +1,4 @@
-import type { Inspection } from '../../server/node/process/inspect-server.ts';
+import type { PortInspection } from '../../server/node/process/inspect-server.ts';
 import { isLoopback } from '../../server/system/config/checks.ts';
 import { type ServerConfig, warningsOf } from '../../server/system/config/config.ts';
 import { type DoctorCheck, type DoctorFinding, ok, orOk, warn } from './finding.ts';
@@ -42,7 +42,7 @@ export function settingFindings(config: ServerConfig): DoctorFinding[] {
  */
 export function exposureFindings(
   config: ServerConfig,
-  visits: readonly Inspection[],
+  visits: readonly PortInspection[],
 ): DoctorFinding[] {
   const { listen, peerListen, metricsListen, consoleListen, httpListen, tls, access } = config;
   const row = config.servers.find(({ id }) => id === config.server)!;
@@ -82,7 +82,10 @@ export function exposureFindings(
  * a ledger, any caller with the role `writer` can change the bank's loans, deposits and business
  * days.
  */
-export function bankFindings(config: ServerConfig, visits: readonly Inspection[]): DoctorFinding[] {
+export function bankFindings(
+  config: ServerConfig,
+  visits: readonly PortInspection[],
+): DoctorFinding[] {
   const views = responsesOf(config, visits).map(({ topology }) => topology);
   const open = new Set(views.flatMap(({ access }) => access?.unprotectedLedgers ?? []));
   if (open.size === 0) return [];

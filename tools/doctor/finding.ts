@@ -61,7 +61,7 @@ export function orOk(
 }
 
 /** Returns an error's message without its leading error code. */
-export function reasonOf(error: unknown): string {
+export function bareMessage(error: unknown): string {
   return (error instanceof Error ? error.message : String(error)).replace(
     /^[a-z]+(_[a-z]+)+: /,
     '',

@@ -3,7 +3,7 @@ import { get, type IncomingMessage } from 'node:http';
 import { createServer } from 'node:net';
 import {
   INSPECT_MS_MAX,
-  type Inspection,
+  type PortInspection,
   type PortProblem,
 } from '../../server/node/process/inspect-server.ts';
 import type { ServerConfig } from '../../server/system/config/config.ts';
@@ -13,7 +13,7 @@ import { type DoctorFinding, fail, ok, orOk, warn } from './finding.ts';
 /** Checks that the server's ports are either free or held by this very server. */
 export async function portFindings(
   config: ServerConfig,
-  local: Inspection,
+  local: PortInspection,
 ): Promise<DoctorFinding[]> {
   const foreign = await foreignHosts(config);
   if (foreign.length > 0) return foreign;

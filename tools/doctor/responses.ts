@@ -1,4 +1,4 @@
-import type { Inspection, ServerFacts } from '../../server/node/process/inspect-server.ts';
+import type { PortInspection, ServerFacts } from '../../server/node/process/inspect-server.ts';
 import type { ServerConfig } from '../../server/system/config/config.ts';
 
 /**
@@ -6,7 +6,7 @@ import type { ServerConfig } from '../../server/system/config/config.ts';
  */
 export function responsesOf(
   { clusterId }: ServerConfig,
-  visits: readonly Inspection[],
+  visits: readonly PortInspection[],
 ): ServerFacts[] {
   const answers = visits.flatMap(({ users }) =>
     'topology' in users && users.topology.clusterId === clusterId ? [users] : [],

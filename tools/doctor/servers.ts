@@ -2,7 +2,7 @@ import type { AuditKeys } from '../../server/audit/signing/keys.ts';
 import { CLUSTER_VERSION_MIN } from '../../server/core/release.ts';
 import { spareUnitsAmong } from '../../server/core/topology.ts';
 import type {
-  Inspection,
+  PortInspection,
   PortProblem,
   ServerFacts,
 } from '../../server/node/process/inspect-server.ts';
@@ -18,13 +18,13 @@ import { responsesOf } from './responses.ts';
 export function serverFindings(
   config: ServerConfig,
   keys: AuditKeys | null,
-  local: Inspection,
-  others: readonly Inspection[],
+  local: PortInspection,
+  others: readonly PortInspection[],
 ): DoctorFinding[] {
   const responses = responsesOf(config, [local, ...others]);
   const localKeys = keys?.verifierKeys(config.clusterId, config.units) ?? null;
   // The configuration always lists the founding servers, some of which may have been removed since.
-  const hasLeft = ({ row }: Inspection) =>
+  const hasLeft = ({ row }: PortInspection) =>
     row.id !== config.server &&
     responses.length > 0 &&
     responses.every(({ topology }) => topology.servers.every(({ id }) => id !== row.id));
@@ -41,7 +41,7 @@ export function serverFindings(
 
 function probeFindings(
   { clusterId, join }: ServerConfig,
-  { row, users, peers }: Inspection,
+  { row, users, peers }: PortInspection,
 ): DoctorFinding[] {
   const name = `server ${row.id}`;
   if (!('topology' in users)) return [unreachableFinding(name, users, join)];
@@ -136,7 +136,7 @@ function responseFindings(
  */
 export function versionFindings(
   config: ServerConfig,
-  visits: readonly Inspection[],
+  visits: readonly PortInspection[],
 ): DoctorFinding[] {
   const responses = responsesOf(config, visits);
   const findings = responses.flatMap(({ topology: { serverId, program, ruleVersion } }) => {

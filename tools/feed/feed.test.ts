@@ -2,9 +2,9 @@ import { setImmediate as nextTurn } from 'node:timers/promises';
 import fc from 'fast-check';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { ClientError } from '../../client/index.ts';
-import { Feed, type FeedOptions } from './feed.ts';
+import { CdcFeed, type FeedOptions } from './feed.ts';
 import { RETRY_MS_MAX, STOP_MS_MAX, STREAMS_MAX, TARGET_MS_MAX } from './limits.ts';
-import { metricsOf } from './metrics.ts';
+import { feedMetrics } from './metrics.ts';
 import { BATCH_EVENTS, FakeCluster } from './testing/fake-cluster.ts';
 import { FakeStore, type Fate, LATE_MS, STORE_BATCH_EVENTS } from './testing/fake-store.ts';
 
@@ -34,7 +34,7 @@ async function start(cluster: FakeCluster, { open }: FakeStore, more: Partial<Fe
   const stop = new AbortController();
   stops.push(stop);
   const options = { feedName: 'test', after: 0n, endsCaughtUp: false, onEvent: () => {}, ...more };
-  const feed = await Feed.create({ cluster, open, ...options }, stop.signal);
+  const feed = await CdcFeed.create({ cluster, open, ...options }, stop.signal);
   const run = {
     feed,
     stop,
@@ -112,7 +112,7 @@ describe('a target that is down for an hour', () => {
       // Unit 1 is busy, unit 2 has booked once, and unit 3 has nothing that the target lacks.
       expect(run.lags()).toEqual([HOUR_MS, HOUR_MS, 0]);
       expect(cluster.given).toBeLessThan(2 * (STORE_BATCH_EVENTS + 3 * BATCH_EVENTS));
-      const { body } = await metricsOf('test', run.feed.status);
+      const { body } = await feedMetrics('test', run.feed.status);
       expect(body).toContain('evenkeel_feed_lag_seconds{unit="2",feed="test"} 3600\n');
       expect(body).toContain('evenkeel_feed_target_up{feed="test"} 0\n');
 

@@ -5,7 +5,7 @@ import { STOP_MS_MAX, TARGET_MS_MAX } from './limits.ts';
 import {
   ClusterReplaced,
   type FeedClient,
-  type Lineage,
+  type FeedLineage,
   lineageOf,
   resumePositions,
 } from './lineage.ts';
@@ -58,9 +58,9 @@ export interface FeedStatus {
  * Change data capture: delivers each event of a cluster to a target exactly once, in order within
  * each unit.
  */
-export class Feed {
+export class CdcFeed {
   readonly #options: FeedOptions;
-  #lineage: Lineage;
+  #lineage: FeedLineage;
   readonly #units: readonly number[];
   readonly #backlog: Backlog;
   #reader: EventReader | null = null;
@@ -78,13 +78,13 @@ export class Feed {
    * Creates a feed after fetching the cluster's topology. Rejects with the client's error if no
    * server answers.
    */
-  static async create(options: FeedOptions, signal: AbortSignal): Promise<Feed> {
+  static async create(options: FeedOptions, signal: AbortSignal): Promise<CdcFeed> {
     const topology = await options.cluster.topology({ signal });
     const numbers = topology.units.map(({ id }) => id);
-    return new Feed(options, lineageOf(topology), numbers);
+    return new CdcFeed(options, lineageOf(topology), numbers);
   }
 
-  private constructor(options: FeedOptions, lineage: Lineage, units: readonly number[]) {
+  private constructor(options: FeedOptions, lineage: FeedLineage, units: readonly number[]) {
     this.#options = options;
     this.#lineage = lineage;
     this.#units = units;

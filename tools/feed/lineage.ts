@@ -13,12 +13,12 @@ export const NEW_TARGET_ADVICE = 'give this cluster a new target, or the feed an
  * The cluster that a feed reads, and the earlier clusters that it replaced in forced failovers
  * after a disaster (promotions).
  */
-export interface Lineage {
+export interface FeedLineage {
   readonly clusterId: string;
   readonly formers: readonly { readonly clusterId: string; readonly events: readonly string[] }[];
 }
 
-export function lineageOf({ clusterId, promotion }: Topology): Lineage {
+export function lineageOf({ clusterId, promotion }: Topology): FeedLineage {
   const formers = promotion?.formers ?? [];
   return {
     clusterId,
@@ -31,9 +31,9 @@ export function lineageOf({ clusterId, promotion }: Topology): Lineage {
  * Events that were read but not yet stored may no longer exist.
  */
 export class ClusterReplaced extends Error {
-  readonly lineage: Lineage;
+  readonly lineage: FeedLineage;
 
-  constructor(lineage: Lineage) {
+  constructor(lineage: FeedLineage) {
     super(`cluster ${lineage.clusterId} has succeeded the one that the feed was reading`);
     this.lineage = lineage;
   }
@@ -46,7 +46,7 @@ export class ClusterReplaced extends Error {
  */
 export function resumePositions(
   positions: ReadonlyMap<number, TargetPosition>,
-  { formers }: Lineage,
+  { formers }: FeedLineage,
   accepted: readonly string[],
 ): Map<number, TargetPosition> {
   const kept = new Map(positions);

@@ -2,7 +2,7 @@ import { Counter, Gauge, Registry } from '@prometheus-io/client';
 import type { FeedStatus } from './feed.ts';
 
 /** Renders a feed's status in the Prometheus text format. */
-export async function metricsOf(
+export async function feedMetrics(
   feedName: string,
   { units, isTargetUp, targetFailures }: FeedStatus,
 ): Promise<{ readonly body: string; readonly contentType: string }> {

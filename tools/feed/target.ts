@@ -36,7 +36,7 @@ export interface EventRun {
   readonly passed?: TargetPosition | undefined;
 }
 
-export function endOf({ events, passed }: EventRun): TargetPosition {
+export function runEnd({ events, passed }: EventRun): TargetPosition {
   return passed ?? positionAfter(events.at(-1)!);
 }
 

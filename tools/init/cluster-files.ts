@@ -18,7 +18,7 @@ const NO_UNIT =
   'no systemd unit was written: it needs --config-dir and --data-dir as absolute paths of letters, digits and ._@+-';
 
 /** Returns the servers of a new cluster, each with the folder under `root` for its files. */
-export function serversIn(root: string, configs: readonly ConfigInput[]) {
+export function serverFolders(root: string, configs: readonly ConfigInput[]) {
   return configs[0]!.servers.map((server) => ({
     ...server,
     folder: join(root, `${server.zone}-${server.id}`),
@@ -46,7 +46,7 @@ export function writeClusterFiles(
   flags: LayoutFlags,
   secret: string,
 ): void {
-  const servers = serversIn(root, configs);
+  const servers = serverFolders(root, configs);
   const unit = systemdUnitFor(flags.configDir, flags.dataDir);
   const administrators = flags.administrator.filter(isIssued);
   const tokenFiles = tokenFilesOf(flags);

@@ -8,7 +8,7 @@ import { findCut } from '../../server/core/promotion/cut.ts';
 import { loadSurvivor, type Survivor } from '../../server/core/promotion/survivor.ts';
 import { zoneOfServer } from '../../server/core/topology.ts';
 import { inspectServer } from '../../server/node/process/inspect-server.ts';
-import { membersOf, type NamedServer, openTls } from '../../server/node/process/members.ts';
+import { type NamedServer, namedServers, openTls } from '../../server/node/process/members.ts';
 import type { ServerConfig } from '../../server/system/config/config.ts';
 import { isSilent, linkOf } from '../../server/system/net/emulation.ts';
 import type { ServerTls } from '../../server/system/tls/server-tls.ts';
@@ -22,7 +22,7 @@ const LOG_ERROR_CODES = ['log_rotten', 'log_lost', 'books_ahead', 'books_behind'
 const INSTEAD = "promote another server that holds all units, or run 'evenkeel restore'";
 
 /** The result of examining a stopped server before a forced failover to it (promotion). */
-export interface Examination {
+export interface SurvivorCheck {
   readonly findings: PromotionFindings;
   /**
    * The stopped server's state, with each unit's state machine replayed to the last entry that the
@@ -42,14 +42,14 @@ export async function examineServer(
   folder: StoppedFolder,
   onStep: (step: string) => void,
   override?: ArbiterOverride,
-): Promise<Examination> {
+): Promise<SurvivorCheck> {
   const { clusterId, server } = config;
   const keys = keysOf(config);
   onStep('reading the books');
   const survivor = loadSurvivor(server, folder.log, (unit) => folder.booksOf(unit));
   const { topology, units } = survivor;
   if (keys !== null) assertSecret(folder.path, keys, clusterId, units.length);
-  const others = membersOf(config, topology).filter(({ id }) => id !== server);
+  const others = namedServers(config, topology).filter(({ id }) => id !== server);
   const url = topology.layout?.arbiter?.url;
   if (url !== undefined) onStep('reading the arbiter');
   const verdict = await askArbiter(clusterId, survivor, override);

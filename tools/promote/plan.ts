@@ -15,7 +15,7 @@ import { makeNotice } from '../../server/node/promotion/notice.ts';
 import { newClusterId } from '../../server/system/files/data-folder.ts';
 import { PROMOTION_FILE } from '../../server/system/files/promoted-folder.ts';
 import { readJsonFile } from '../../server/system/text/text-file.ts';
-import type { Examination } from './examine.ts';
+import type { SurvivorCheck } from './examine.ts';
 import { confirmationOf, reportSchema, signReport } from './report.ts';
 
 const planSchema = z.strictObject({
@@ -35,7 +35,7 @@ const planSchema = z.strictObject({
  */
 export type PromotionPlan = z.output<typeof planSchema>;
 
-export function makePlan(examined: Examination, reason: string): PromotionPlan {
+export function makePlan(examined: SurvivorCheck, reason: string): PromotionPlan {
   const { findings, survivor, keys } = examined;
   const { formerClusterId, resendFrom, isLossless } = findings;
   const [clusterId, now] = [newClusterId(), new Date()];

@@ -2,7 +2,7 @@ import { closeSync, existsSync, readdirSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import Sqlite from 'better-sqlite3';
 import { booksFile, isLocked } from '../../server/books/file/connection.ts';
-import { assertIdentity, hasSchema, type Meta } from '../../server/books/file/schema.ts';
+import { assertIdentity, type BooksMeta, hasSchema } from '../../server/books/file/schema.ts';
 import { openUntouched } from '../../server/books/file/untouched.ts';
 import { BooksReader } from '../../server/books/read/reader.ts';
 import { SqliteBooks } from '../../server/books/storage/sqlite-books.ts';
@@ -130,7 +130,7 @@ export function booksFileOf(folder: string, unit: number): string {
  * Reads the metadata row of a unit's SQLite books. Returns null if the folder has no books for that
  * unit.
  */
-export function metaOf(folder: string, unit: number): Meta | null {
+export function metaOf(folder: string, unit: number): BooksMeta | null {
   const file = booksFileOf(folder, unit);
   if (!existsSync(file)) return null;
   const database = openUntouched(file);

@@ -9,7 +9,7 @@ import { Cluster, type GetTopologyResponse } from '../../proto/evenkeel/v1/clust
 import { requestStop } from '../../server/arbiter/stop-request.ts';
 import { EvenkeelError } from '../../server/core/error.ts';
 import type { LogLine } from '../../server/core/log-line.ts';
-import { memberChannels, membersOf, openTls } from '../../server/node/process/members.ts';
+import { memberChannels, namedServers, openTls } from '../../server/node/process/members.ts';
 import { loadConfig, type ServerConfig } from '../../server/system/config/config.ts';
 import { PROMOTION_FILE } from '../../server/system/files/promoted-folder.ts';
 import { ServerCalls } from '../../server/system/net/server-calls.ts';
@@ -61,7 +61,7 @@ export class AutoPromoter {
     assertRewritable(configFile, first);
     const tls = await openTls(first, log);
     tls?.watch();
-    const self = membersOf(first, null).filter(({ id }) => id === first.server);
+    const self = namedServers(first, null).filter(({ id }) => id === first.server);
     const calls = new ServerCalls(memberChannels(() => self, tls));
     const ask = () =>
       calls.call(self[0]!.address, Cluster.method.getTopology, {}).catch(() => null);

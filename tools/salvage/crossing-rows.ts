@@ -4,7 +4,7 @@ import { EVENTS_PER_REQUEST_MAX, TransferWord } from '../../ledger/layout.ts';
 import { resolves } from '../../ledger/row-kind.ts';
 import { equal } from '../../ledger/u128.ts';
 import { asWords, joinWords, u64At } from '../../server/core/words.ts';
-import type { Pause } from './old-cluster.ts';
+import type { ProgressYield } from './old-cluster.ts';
 
 const TIMES_PER_PAUSE = 4_096;
 
@@ -84,7 +84,7 @@ interface Draft {
  * unit. That separates chains to which two units gave the same timestamps. Where it does not, they
  * are merged into one.
  */
-export class CrossingRows {
+export class LostCrossings {
   readonly #database = new Sqlite('');
   readonly #insert: Statement;
   readonly #atTime: Statement;
@@ -118,7 +118,7 @@ export class CrossingRows {
    * chain that starts after `completeBefore` (ns) and is known only from booked transfers counts as
    * incomplete, because a member may be missing from the disks.
    */
-  async link(completeBefore: bigint, pause: Pause): Promise<void> {
+  async link(completeBefore: bigint, pause: ProgressYield): Promise<void> {
     const sql = `SELECT DISTINCT time FROM part WHERE time > ? AND isChained ORDER BY time LIMIT ${TIMES_PER_PAUSE}`;
     const timesAfter = this.#database.prepare(sql).safeIntegers().pluck();
     let waiting: Draft[] = [];

@@ -4,7 +4,7 @@ import { type ChainMembers, forwardedMembers } from '../../ledger/crossings/memb
 import { readEntry } from '../../ledger/entry.ts';
 import { RECORD_WORDS, SubBatchKind } from '../../ledger/layout.ts';
 import { EntryUnpacker } from '../../ledger/packed-entry.ts';
-import type { OldUnit, Pause } from './old-cluster.ts';
+import type { OldUnit, ProgressYield } from './old-cluster.ts';
 
 const READ_BYTES = 1 << 20;
 
@@ -26,7 +26,7 @@ export interface LoggedChain {
  */
 export async function* loggedChains(
   { unit, log, keptIndex }: OldUnit,
-  pause: Pause,
+  pause: ProgressYield,
 ): AsyncGenerator<LoggedChain> {
   const unpacker = new EntryUnpacker();
   const end = log.lastIndex() + 1;

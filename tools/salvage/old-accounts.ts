@@ -16,7 +16,7 @@ import { readSafeU64 } from '../../ledger/words.ts';
 import { TIMESTAMP_MAX } from '../../server/core/reads/source.ts';
 import type { ChainMember, LostAccount, LostChain } from './chain.ts';
 import { loggedChains, recordsOf } from './logged-chains.ts';
-import type { OldCluster, OldUnit, Pause } from './old-cluster.ts';
+import type { OldCluster, OldUnit, ProgressYield } from './old-cluster.ts';
 
 const { linked, imported, closed } = AccountFlag;
 
@@ -50,7 +50,7 @@ interface AccountRun extends AccountRef {
 export async function* oldAccounts(
   old: OldCluster,
   lookUp: (ids: readonly bigint[]) => Promise<ReadonlyMap<bigint, unknown>>,
-  pause: Pause,
+  pause: ProgressYield,
 ): AsyncGenerator<LostChain<LostAccount>> {
   const inChains = new Set<bigint>();
   const chains: LostChain<LostAccount>[] = [];
@@ -137,7 +137,7 @@ function joinNearest(
  * Returns the packed accounts of each cross-unit chain of linked accounts in the units' Raft logs,
  * each unit's newest first.
  */
-async function chainsInLogs({ units }: OldCluster, pause: Pause): Promise<Uint32Array[][]> {
+async function chainsInLogs({ units }: OldCluster, pause: ProgressYield): Promise<Uint32Array[][]> {
   const chains: Uint32Array[][] = [];
   for (const unit of units) {
     for await (const { members } of loggedChains(unit, pause)) {

@@ -19,7 +19,7 @@ import { TIMESTAMP_MAX } from '../../server/core/reads/source.ts';
 import { decodeRegistryEntry } from '../../server/core/registry/entry.ts';
 import { replayCommitted } from '../../server/core/registry/replay.ts';
 import { RegistryState } from '../../server/core/registry/state.ts';
-import { holdersOf, REGISTRY_UNIT, type Site } from '../../server/core/topology.ts';
+import { holdersOf, REGISTRY_UNIT, type ServerSite } from '../../server/core/topology.ts';
 
 /**
  * Allowance for clock skew: salvage starts reading this long before the earliest time from which
@@ -32,7 +32,7 @@ const ENTRIES_PER_PAUSE = 256;
  * Reports the progress of long work, and yields to the event loop so that network connections stay
  * alive.
  */
-export type Pause = (doing: string) => Promise<void>;
+export type ProgressYield = (doing: string) => Promise<void>;
 
 /** The log and books of one server of the cluster that was lost in a disaster. */
 export interface OldDisk {
@@ -104,7 +104,7 @@ export interface OldCluster {
 export async function loadOldCluster(
   disks: readonly OldDisk[],
   kept: PromotionBounds,
-  pause: Pause,
+  pause: ProgressYield,
 ): Promise<OldCluster> {
   const { state: registry } = disks
     .map(({ log }) => replayCommitted(log))
@@ -152,7 +152,7 @@ async function loadUnit(
   kept: PromotionBounds,
   registry: RegistryState,
   warnings: string[],
-  pause: Pause,
+  pause: ProgressYield,
 ): Promise<OldUnit | null> {
   const logs = new Map(disks.map(({ server, log }) => [server, log.unit(unit)]));
   const holders = disks.filter(({ server }) => logs.get(server)!.copy !== 'deleted');
@@ -178,7 +178,7 @@ async function applyLog(
   stopped: StoppedUnit,
   commit: number,
   kept: PromotionBounds,
-  pause: Pause,
+  pause: ProgressYield,
 ): Promise<OldUnit> {
   const { unit, machine, books, log } = stopped;
   const applyThrough = async (index: number): Promise<void> => {
@@ -232,7 +232,7 @@ function commitOf(
     const founders = topology === null ? [] : holdersOf(topology, unit);
     const membership = logged.voters.length > 0 ? logged : votersOnly(founders);
     const members = membersOf(membership);
-    const siteIndex = (level: keyof Site) => (id: ServerId) =>
+    const siteIndex = (level: keyof ServerSite) => (id: ServerId) =>
       siteOf(id) === undefined
         ? UNKNOWN_ZONE
         : members.findIndex((other) => siteOf(other)?.[level] === siteOf(id)![level]);

@@ -34,14 +34,14 @@ import { isBlock } from './blocks.ts';
 import type { ChainMember, LostChain, LostTransfer } from './chain.ts';
 import {
   type AssembledChain,
-  CrossingRows,
   inOrderOfRows,
   isRow,
+  LostCrossings,
   type TransferPart,
   timestampOf,
 } from './crossing-rows.ts';
 import { loggedChains, recordsOf } from './logged-chains.ts';
-import type { OldCluster, OldUnit, Pause } from './old-cluster.ts';
+import type { OldCluster, OldUnit, ProgressYield } from './old-cluster.ts';
 import type { OldNotes } from './old-notes.ts';
 
 const ROWS_AT_ONCE = 1_024;
@@ -83,9 +83,9 @@ interface QueueHead extends AssembledChain {
 export async function* oldTransfers(
   old: OldCluster,
   notes: OldNotes,
-  pause: Pause,
+  pause: ProgressYield,
 ): AsyncGenerator<LostChain<LostTransfer>> {
-  const crossings = new CrossingRows();
+  const crossings = new LostCrossings();
   try {
     for (const unit of old.units) await addCrossings(crossings, unit, pause);
     await crossings.link(old.completeBefore, pause);
@@ -120,7 +120,7 @@ function nextOf(queues: ReadonlyMap<number, RowQueue>): QueueHead | null {
 class RowQueue {
   readonly unit: OldUnit;
   head: QueueHead | null = null;
-  readonly #crossings: CrossingRows;
+  readonly #crossings: LostCrossings;
   readonly #rows: Iterator<TransferPart, undefined>;
   /**
    * Booking times of transfers further back in this queue that were already yielded, as members of
@@ -129,7 +129,7 @@ class RowQueue {
    */
   readonly #yielded = new Set<bigint>();
 
-  constructor(unit: OldUnit, crossings: CrossingRows) {
+  constructor(unit: OldUnit, crossings: LostCrossings) {
     this.unit = unit;
     this.#crossings = crossings;
     this.#rows = rowsOf(unit);
@@ -203,7 +203,11 @@ function* pagesOf(unit: OldUnit): Generator<TransferPart[], undefined> {
  * booked, other shards' requests in its Raft log, and those that it has in flight. The last two
  * kinds only fill gaps: linked transfers of which no shard has booked any are never rebooked.
  */
-async function addCrossings(crossings: CrossingRows, unit: OldUnit, pause: Pause): Promise<void> {
+async function addCrossings(
+  crossings: LostCrossings,
+  unit: OldUnit,
+  pause: ProgressYield,
+): Promise<void> {
   let count = 0;
   for (const page of pagesOf(unit)) {
     for (const row of page) if (!isLocal(row.words)) crossings.add(row);

@@ -11,10 +11,10 @@ import {
 import type { LostAccount, LostChain } from './chain.ts';
 import { salvageErasures } from './erasures.ts';
 import { oldAccounts } from './old-accounts.ts';
-import type { OldCluster, OldLedger, Pause } from './old-cluster.ts';
+import type { OldCluster, OldLedger, ProgressYield } from './old-cluster.ts';
 import { OldNotes } from './old-notes.ts';
 import { oldTransfers } from './old-transfers.ts';
-import type { Successor } from './successor.ts';
+import type { SuccessorClient } from './successor.ts';
 import { TransferSalvager } from './transfers.ts';
 import type { SalvageLine } from './verdict.ts';
 
@@ -34,9 +34,9 @@ const EVENTS_AT_ONCE = 1_000;
  */
 export async function* salvage(
   old: OldCluster,
-  successor: Successor,
+  successor: SuccessorClient,
   book: boolean,
-  pause: Pause,
+  pause: ProgressYield,
   mayBlock = true,
   mayOverdraw = true,
 ): AsyncGenerator<SalvageLine> {
@@ -78,7 +78,7 @@ export async function* salvage(
  */
 async function* salvageLedgers(
   ledgers: readonly OldLedger[],
-  successor: Successor,
+  successor: SuccessorClient,
   book: boolean,
   usable: Set<number>,
 ): AsyncGenerator<SalvageLine> {
@@ -117,7 +117,10 @@ async function* salvageLedgers(
   }
 }
 
-function accountOps(successor: Successor, ledgers: ReadonlySet<number>): EventOps<LostAccount> {
+function accountOps(
+  successor: SuccessorClient,
+  ledgers: ReadonlySet<number>,
+): EventOps<LostAccount> {
   // Ignore the flags that transfers change later: closed and blocked.
   const opened = (one: LostAccount): LostAccount => ({
     ...one,

@@ -4,7 +4,7 @@ import { ArchivedError, type EvenkeelClient, type Transfer } from '../../client/
  * The client methods needed to rebook, in the new (successor) cluster, the writes that a forced
  * failover lost.
  */
-export type Successor = Pick<
+export type SuccessorClient = Pick<
   EvenkeelClient,
   | 'ledgers'
   | 'createLedger'

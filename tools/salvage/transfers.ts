@@ -4,7 +4,7 @@ import { differingFields, type EventOps, SalvageBatch, SHARED_FIELDS } from './b
 import { setsOrLiftsBlock } from './blocks.ts';
 import type { ChainMember, LostChain, LostTransfer } from './chain.ts';
 import { withOrderErased } from './erasures.ts';
-import { lookUpUnarchived, type Successor } from './successor.ts';
+import { lookUpUnarchived, type SuccessorClient } from './successor.ts';
 import { firstRefusal, type TrialRefusal, unusableIds } from './trial.ts';
 import type { SalvageVerdict, SkipReason } from './verdict.ts';
 
@@ -29,7 +29,7 @@ const SKIP_REASONS: Readonly<Record<string, SkipReason>> = {
  * missing.
  */
 export class TransferSalvager {
-  readonly #successor: Successor;
+  readonly #successor: SuccessorClient;
   readonly #ops: EventOps<LostTransfer>;
   readonly #erased: Set<bigint>;
   readonly #shouldBook: boolean;
@@ -41,7 +41,7 @@ export class TransferSalvager {
    * remittance texts the caller must then erase in the new cluster.
    */
   constructor(
-    successor: Successor,
+    successor: SuccessorClient,
     takenAccounts: ReadonlySet<bigint>,
     erased: Set<bigint>,
     options: Options,
@@ -129,7 +129,7 @@ function ofDifferentLoans(chains: readonly Lost[]): readonly Lost[] {
 }
 
 function transferOps(
-  successor: Successor,
+  successor: SuccessorClient,
   takenAccounts: ReadonlySet<bigint>,
   { book, mayBlock, mayOverdraw }: Options,
 ): EventOps<LostTransfer> {

@@ -6,9 +6,9 @@ import { id, type NewTransfer, TransferFlag } from '../../client/index.ts';
 import { EVENTS_PER_REQUEST_MAX } from '../../ledger/layout.ts';
 import { isBlock } from './blocks.ts';
 import type { LostTransfer } from './chain.ts';
-import type { Successor } from './successor.ts';
+import type { SuccessorClient } from './successor.ts';
 
-type Sender = Pick<Successor, 'createTransfers'>;
+type Sender = Pick<SuccessorClient, 'createTransfers'>;
 export interface TrialRefusal {
   readonly transfer: LostTransfer;
   readonly status: string;

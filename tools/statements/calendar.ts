@@ -16,7 +16,7 @@ import { MisuseError } from '../terminal/exit.ts';
 import { type TimeFlags, timesOf, timeText } from '../terminal/time.ts';
 import { ifReadable } from './readable.ts';
 
-export interface PeriodFlags extends TimeFlags {
+export interface CalendarFlags extends TimeFlags {
   readonly day?: string;
   readonly month?: string;
 }
@@ -81,11 +81,11 @@ export async function calendarOf(
  * Resolves `--from`, `--to`, `--day` and `--month` to a statement's period. With `isByDays`, the
  * dates of `--from` and `--to` are an institution's business days.
  */
-export async function periodOf(
+export async function statementPeriod(
   client: EvenkeelClient,
   account: Account,
   calendar: LedgerCalendar | null,
-  flags: PeriodFlags,
+  flags: CalendarFlags,
   isByDays: boolean,
 ): Promise<NamedPeriod> {
   const { day, month } = flags;

@@ -1,6 +1,6 @@
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { type BookedTransfer, ClientError, TransferFlag } from '../../client/index.ts';
-import { withNotes } from './noted-rows.ts';
+import { notedRows } from './noted-rows.ts';
 
 const DOWN = new ClientError('unavailable', 'unit 2 has no leader');
 
@@ -15,7 +15,7 @@ async function* rowsWith(flags: readonly number[], error?: Error): AsyncGenerato
 async function listed(flags: readonly number[], error: Error) {
   const warn = vi.spyOn(console, 'error').mockImplementation(() => {});
   onTestFinished(() => warn.mockRestore());
-  const rows = await Array.fromAsync(withNotes(rowsWith(flags), () => rowsWith([], error)));
+  const rows = await Array.fromAsync(notedRows(rowsWith(flags), () => rowsWith([], error)));
   return { rows: rows.length, warnings: warn.mock.calls.length };
 }
 
@@ -36,6 +36,6 @@ it('tells apart the notes of transfers that share an id', async () => {
     for await (const row of rowsWith(flags))
       yield row.flags === 0 ? row : { ...row, note: { text: `${row.timestamp}` } };
   }
-  const rows = await Array.fromAsync(withNotes(rowsWith(flags), read));
+  const rows = await Array.fromAsync(notedRows(rowsWith(flags), read));
   expect(rows.map(({ note }) => note?.text)).toEqual(['1', undefined, '3']);
 });

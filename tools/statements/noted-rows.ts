@@ -23,7 +23,7 @@ const HOLDS_WAIT_MS = 2_000;
  * For each chunk that may have any it calls `read`, which must repeat the original query for the
  * given time range and with notes.
  */
-export async function* withNotes<Row extends BookedTransfer>(
+export async function* notedRows<Row extends BookedTransfer>(
   rows: AsyncIterable<Row>,
   read: (range: Range, options: CallOptions) => AsyncIterable<BookedTransfer>,
 ): AsyncGenerator<Row, void, undefined> {

@@ -7,7 +7,7 @@ const PLAIN_EVERY_MS = 5_000;
  * Shows a long command's progress on stderr: with a spinner on a terminal, and as ordinary lines
  * otherwise.
  */
-export class Progress {
+export class ProgressLine {
   readonly #spinner: Ora | null;
   #plainDueMs = 0;
 
@@ -60,8 +60,10 @@ export class Progress {
 }
 
 /** Runs `work` with a progress display. Its last step is marked as done if it succeeds. */
-export async function withProgress<T>(work: (progress: Progress) => T | Promise<T>): Promise<T> {
-  const progress = new Progress();
+export async function withProgress<T>(
+  work: (progress: ProgressLine) => T | Promise<T>,
+): Promise<T> {
+  const progress = new ProgressLine();
   try {
     const result = await work(progress);
     progress.done();

@@ -10,7 +10,7 @@ import { LocalCluster, type LocalClusterOptions } from '../../../live/cluster/lo
 import { until } from '../../../live/until.ts';
 import { assertOk, LEDGER } from '../../accounts.ts';
 import { watchExits } from '../../server-exit.ts';
-import { NO_TIMED_SEALS, settle } from '../../settle.ts';
+import { awaitIdle, NO_TIMED_SEALS } from '../../settle.ts';
 import { threadUsageOf } from '../../threads.ts';
 import { diskBytes } from '../../usage.ts';
 import { drawMany, type TransferShape } from '../workload.ts';
@@ -87,7 +87,7 @@ export async function startEvenkeel(
         const addresses = addressesFrom(cluster, leaderIds[i % leaderIds.length]!);
         return new EvenkeelClient({ addresses, bundles });
       });
-      return { ...sessionOf(clients), settle: () => settle(cluster, views) };
+      return { ...sessionOf(clients), settle: () => awaitIdle(cluster, views) };
     },
   };
 }

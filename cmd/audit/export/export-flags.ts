@@ -68,13 +68,13 @@ export function withExport(command: Command): Command {
  * Adds `--notes`, which includes transfer notes in an audit bundle. Only for commands whose bundle
  * contains transfers.
  */
-export function withNotes(command: Command): Command {
+export function addNotesFlag(command: Command): Command {
   return command.option('--notes', "add the transfers' notes; needs a verifier newer than 0.2.0");
 }
 
 export function withPeriod(command: Command): Command {
   return withExport(
-    withNotes(command)
+    addNotesFlag(command)
       .option(
         '--from <point>',
         'after this epoch, or from this day or time on (default: the beginning, or the horizon if records are archived)',
@@ -93,7 +93,7 @@ export function parsePoint(what: string, text: string, edge: 'start' | 'end'): B
   return { timeNs: parseTimestamp(what, text, edge) };
 }
 
-export function periodOf({
+export function flagPeriod({
   from,
   to,
 }: Pick<PeriodFlags, 'from' | 'to'>): Pick<BundleRequest, 'from' | 'to'> {

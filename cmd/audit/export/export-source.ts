@@ -10,7 +10,7 @@ import { MisuseError } from '../../../tools/terminal/exit.ts';
 import { addressesOf } from '../../cluster/addresses.ts';
 import { auditChunks } from '../../cluster/audit-chunks.ts';
 import { type ConnectionFlags, withClient } from '../../cluster/connect.ts';
-import { credentialsOf } from '../../cluster/credentials.ts';
+import { clientCredentials } from '../../cluster/credentials.ts';
 import { type AccountArg, accountIdOf } from '../../ledger/account-arg.ts';
 
 /** The source of an audit export: a running cluster, or the data folder of a stopped local one. */
@@ -33,7 +33,7 @@ export interface ExportSource {
 export function runningCluster(flags: ConnectionFlags): ExportSource {
   // Validate the flags now, before an output folder is created.
   addressesOf(flags);
-  credentialsOf(flags);
+  clientCredentials(flags);
   const chunks = auditChunks(flags);
   return {
     ledgers: () => withClient(flags, (client) => client.ledgers()),

@@ -3,7 +3,7 @@ import type { BundleScope } from '../../../ledger/audit/bundle/request.ts';
 import { MisuseError } from '../../../tools/terminal/exit.ts';
 import { parseLedger } from '../../../tools/terminal/parse.ts';
 import { parseAccount } from '../../ledger/account-arg.ts';
-import { makeBundle, type PeriodFlags, periodOf, withPeriod } from './export-flags.ts';
+import { flagPeriod, makeBundle, type PeriodFlags, withPeriod } from './export-flags.ts';
 import type { ExportSource } from './export-source.ts';
 
 interface Flags extends PeriodFlags {
@@ -20,7 +20,7 @@ export function register(audit: Command): void {
       .option('--account <account>', 'one account with all its postings, by id or name')
       .option('--ledger <ledger>', 'one ledger, a number or a currency; with a name, its ledger'),
   ).action((folder: string, flags: Flags) =>
-    makeBundle(folder, flags, periodOf(flags), (source) => scopeOf(flags, source)),
+    makeBundle(folder, flags, flagPeriod(flags), (source) => scopeOf(flags, source)),
   );
 }
 

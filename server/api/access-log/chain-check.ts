@@ -1,4 +1,4 @@
-import { type ChainHead, type ChainLink, EMPTY_HEAD, hashOf } from './format.ts';
+import { type ChainHead, type ChainLink, EMPTY_HEAD, lineHash } from './format.ts';
 import { FINDINGS_PER_CHAIN_MAX } from './limits.ts';
 
 /** The head of a hash chain as the peer `by` recorded it at `time`. */
@@ -72,7 +72,7 @@ export class ChainCheck {
     this.#wasCorrupt = link === null;
     this.#firstLine ||= line;
     this.#bytes += bytes.length + 1;
-    this.#head = { line, hash: hashOf(bytes) };
+    this.#head = { line, hash: lineHash(bytes) };
     this.#unnotedSince ??= link?.time ?? null;
     this.#checkWitnessed();
   }

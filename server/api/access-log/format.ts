@@ -66,7 +66,7 @@ export function encodeLines(
   for (const entry of entries) {
     const line = newest.line + 1;
     const text = escaped(JSON.stringify({ line, ...entry, previous: newest.hash }));
-    newest = { line, hash: hashOf(text) };
+    newest = { line, hash: lineHash(text) };
     lines += `${text}\n`;
   }
   return { bytes: Buffer.from(lines), head: newest };
@@ -77,7 +77,7 @@ export function parseLine<Line>(schema: z.ZodType<Line>, bytes: Buffer): Line | 
   return parseOrNull(schema, bytes.toString());
 }
 
-export function hashOf(line: Buffer | string): string {
+export function lineHash(line: Buffer | string): string {
   return hash('sha256', line);
 }
 

@@ -7,7 +7,7 @@ import {
   type ChainHead,
   EMPTY_HEAD,
   encodeLines,
-  hashOf,
+  lineHash,
   linkSchema,
   parseLine,
   splitLines,
@@ -181,7 +181,7 @@ function headOf(segment: number, bytes: Buffer): ChainHead {
   const lines = [...splitLines(bytes)];
   const last = lines.at(-1)!;
   const line = Math.max(segment + lines.length - 1, parseLine(linkSchema, last)?.line ?? 0);
-  return { line, hash: hashOf(last) };
+  return { line, hash: lineHash(last) };
 }
 
 async function sizeOf(path: string): Promise<number> {

@@ -2,7 +2,7 @@
 import { open, readdir, stat } from 'node:fs/promises';
 import { basename, join } from 'node:path';
 import { EvenkeelError } from '../../core/error.ts';
-import { hashOf, NEWLINE } from './format.ts';
+import { lineHash, NEWLINE } from './format.ts';
 import { PAGE_BYTES_MAX } from './limits.ts';
 
 /**
@@ -52,7 +52,7 @@ export interface FinishedFile {
 export async function finishedFiles(folder: string): Promise<FinishedFile[]> {
   return Array.fromAsync((await listSegments(folder)).slice(0, -1), async (segment) => {
     const path = segmentPath(folder, segment);
-    const digest = hashOf(await readAt(path, 0, NAMING_BYTES)).slice(0, 16);
+    const digest = lineHash(await readAt(path, 0, NAMING_BYTES)).slice(0, 16);
     const name = basename(path).replace('.', `-${digest}.`);
     return { name, pageToken: `${segment}:0`, sizeBytes: BigInt((await stat(path)).size) };
   });

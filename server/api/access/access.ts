@@ -9,7 +9,7 @@ import type { ServerCalls } from '../../system/net/server-calls.ts';
 import { peersMaySpeakPlaintext, type ServerTls } from '../../system/tls/server-tls.ts';
 import { AccessLog } from '../access-log/access-log.ts';
 import { LogWitness } from '../access-log/witness.ts';
-import { Administration } from './administration.ts';
+import { AccessAdmin } from './administration.ts';
 import { Authority } from './authority.ts';
 import type { CallLoggerDeps } from './call-logger.ts';
 import type { CallerDeps } from './caller.ts';
@@ -34,7 +34,7 @@ export interface AccessOptions {
  */
 export interface AccessDeps extends CallerDeps, CallLoggerDeps {
   readonly accessLog: AccessLog;
-  readonly administration: Administration;
+  readonly administration: AccessAdmin;
   readonly readiness: AccessReadiness;
 }
 
@@ -75,7 +75,7 @@ export function openAccess(options: AccessOptions): AccessControl {
     authority,
     accessLog,
     readiness,
-    administration: new Administration({
+    administration: new AccessAdmin({
       authority,
       changes: core.changes,
       askServers,

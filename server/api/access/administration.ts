@@ -7,7 +7,7 @@ import {
   describeRequest,
   type GuardedOperation,
   isLayoutOperation,
-  type RightsChange,
+  type RightsUpdate,
   roleFor,
 } from '../../core/registry/access-change.ts';
 import {
@@ -41,7 +41,7 @@ export interface AdministrationDeps {
  * Submits changes of rights to the cluster registry, and implements the four-eyes rule: a sensitive
  * operation waits until a second person approves it.
  */
-export class Administration {
+export class AccessAdmin {
   /** The slow administrative operations in progress, which a client's retry can join. */
   readonly inFlight = new SingleFlight();
   readonly #deps: AdministrationDeps;
@@ -54,7 +54,7 @@ export class Administration {
    * Makes a change of rights, and returns whether anything changed. `signal` cancels it when the
    * caller disconnects, so that it is not applied after the caller's next change on another server.
    */
-  async changeRights(caller: Caller, change: RightsChange, signal: AbortSignal): Promise<boolean> {
+  async changeRights(caller: Caller, change: RightsUpdate, signal: AbortSignal): Promise<boolean> {
     const { authority } = this.#deps;
     await this.#reauthorize(caller);
     if (change.change === 'enable') await this.#assertMayEnable(change.fourEyes);
@@ -91,7 +91,7 @@ export class Administration {
     number: number,
     signal: AbortSignal,
     carryOut: (operation: GuardedOperation, signal: AbortSignal) => Promise<unknown>,
-  ): Promise<RightsChange | GuardedOperation> {
+  ): Promise<RightsUpdate | GuardedOperation> {
     const operation = await this.#requestToDecide(caller, number);
     const outcome = await this.#send(caller, { change: 'approve', number });
     if (outcome.outcome === 'approved') {
@@ -111,7 +111,7 @@ export class Administration {
   }
 
   /** Rejects the waiting four-eyes request with this number, and returns what it requested. */
-  async reject(caller: Caller, number: number): Promise<RightsChange | GuardedOperation> {
+  async reject(caller: Caller, number: number): Promise<RightsUpdate | GuardedOperation> {
     const operation = await this.#requestToDecide(caller, number);
     await this.#send(caller, { change: 'reject', number });
     return operation;
@@ -130,7 +130,7 @@ export class Administration {
    * Returns what a four-eyes request asks for. Throws unless the caller may decide on it, as an
    * administrator or with the role (and ledgers) needed to make that request.
    */
-  async #requestToDecide(caller: Caller, number: number): Promise<RightsChange | GuardedOperation> {
+  async #requestToDecide(caller: Caller, number: number): Promise<RightsUpdate | GuardedOperation> {
     await this.#reauthorize(caller);
     const approval = this.#deps.authority.state.approvals.find((one) => one.number === number);
     if (approval === undefined) {

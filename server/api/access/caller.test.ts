@@ -9,7 +9,7 @@ import { Cluster } from '../../../proto/evenkeel/v1/cluster_pb.ts';
 import { Ledger } from '../../../proto/evenkeel/v1/ledger_pb.ts';
 import { until } from '../../../proto/testing/clock.ts';
 import { Trailer } from '../../../proto/trailers.ts';
-import { Exports } from '../../audit/export/exports.ts';
+import { AuditExports } from '../../audit/export/exports.ts';
 import { UnitGateway } from '../../core/gateway/gateway.ts';
 import { KeyUse } from '../../system/tls/certificate.ts';
 import { type CertSubject, issueCert, issueClient, validFor } from '../../system/tls/issue.ts';
@@ -53,7 +53,7 @@ async function exporting(name: string): Promise<{ readonly ended: Promise<Status
   await cluster.grant(name, 'auditor');
   const pieces = [{ path: 'bundle.json', bytes: Uint8Array.of(1) }];
   const closed = Promise.withResolvers<null>();
-  const slow = vi.spyOn(Exports.prototype, 'export').mockReturnValue({
+  const slow = vi.spyOn(AuditExports.prototype, 'export').mockReturnValue({
     next: async () => pieces.pop() ?? (await closed.promise),
     close: () => closed.resolve(null),
   });

@@ -9,7 +9,7 @@ import { formatRate, parseRate } from '../../../bank/interest/rate.ts';
 import { codeOf } from '../../../ledger/fields.ts';
 import { TransferFlag, TransferWord } from '../../../ledger/layout.ts';
 import { NUMBERED_CODES, TransferCode } from '../../../proto/bank/codes.ts';
-import { endOf, hasBankTag, SPREAD_PARTY } from '../../../proto/bank/ids.ts';
+import { hasBankTag, idSuffix, SPREAD_PARTY } from '../../../proto/bank/ids.ts';
 import { isBanksTransfer } from '../../../proto/bank/transfers.ts';
 import { Bank } from '../../../proto/evenkeel/v1/bank_pb.ts';
 import { LIMIT_WORD } from '../../../proto/statement.ts';
@@ -184,7 +184,7 @@ export function detailOfLoanTransfer(
   const { id, ledger, flags, debitAccountId, creditAccountId } = transfer;
   // The bank library probes whether an id is taken with an invalid transfer, which is never booked.
   const isProbe = records[at + TransferWord.timeout] !== 0 && (flags & TransferFlag.pending) === 0;
-  const mayBook = rights.writes.has(ledger, endOf(debitAccountId)) && !isBarred(rights, ledger);
+  const mayBook = rights.writes.has(ledger, idSuffix(debitAccountId)) && !isBarred(rights, ledger);
   if (isProbe || !mayBook || !isBanksTransfer(transfer)) return null;
   // The bank's internal accounts have the highest parties, so the lower id is the borrower's.
   const party = (debitAccountId < creditAccountId ? debitAccountId : creditAccountId) >> 64n;

@@ -11,7 +11,7 @@ import { type ConsoleCallDeps, consoleCalls } from './calls.ts';
 import { ConsoleDirectory } from './directory.ts';
 import { PageFiles } from './files.ts';
 import { CONNECTIONS_MAX, IDLE_TIMEOUT_MS, UNANSWERED_MAX } from './limits.ts';
-import { type ConsoleSources, metricsOf } from './live-metrics.ts';
+import { type ConsoleSources, liveMetrics } from './live-metrics.ts';
 import { pageResponse } from './page.ts';
 import { HistoryRecorder, keepSampling } from './recorder.ts';
 
@@ -59,7 +59,7 @@ export async function serveConsole(address: string, deps: ConsoleDeps): Promise<
   );
   const recorder = new HistoryRecorder();
   const metrics = () => ({
-    ...metricsOf(deps.sources(), (id) => directory.addressOf(id)),
+    ...liveMetrics(deps.sources(), (id) => directory.addressOf(id)),
     historyMs: recorder.untilMs,
   });
   const api = new ConsoleApi(deps.auth, consoleCalls({ ...deps, figures: metrics, recorder }));

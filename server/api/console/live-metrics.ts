@@ -20,7 +20,7 @@ export interface ConsoleSources extends Scraped {
 }
 
 /** Collects the server's current metrics and view of the cluster, which the console page polls. */
-export function metricsOf(
+export function liveMetrics(
   sources: ConsoleSources,
   consoleOf: (id: number) => string | null,
 ): ServerMetrics {

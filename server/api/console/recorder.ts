@@ -1,5 +1,5 @@
 import {
-  type ClusterView,
+  type ConsoleView,
   HOUR,
   type LoadStep,
   RECENT,
@@ -128,7 +128,7 @@ export class HistoryRecorder {
   }
 }
 
-function viewOf({ zones, members, registryLeader, voters, replicas }: ServerMetrics): ClusterView {
+function viewOf({ zones, members, registryLeader, voters, replicas }: ServerMetrics): ConsoleView {
   return {
     zones,
     members,

@@ -174,7 +174,7 @@ export function isOfBank({ file }: DescMessage): boolean {
   return file.name.endsWith('/bank');
 }
 
-export function fieldsOf({ fields }: DescMessage): DescField[] {
+export function formFields({ fields }: DescMessage): DescField[] {
   return fields.filter((field) => !STREAM_ONLY.includes(nameOf(field)));
 }
 

@@ -6,8 +6,8 @@ import { ruleOf } from '../access/rules.ts';
 import { CALLS, SERVICES } from './calls.ts';
 import {
   enumName,
-  fieldsOf,
   flagsOf,
+  formFields,
   formOf,
   type JsonForm,
   mayBeUuid,
@@ -165,7 +165,7 @@ class Components {
     if (name in this.schemas) return refTo(name);
     // A message may contain itself.
     this.schemas[name] = {};
-    const fields = fieldsOf(message);
+    const fields = formFields(message);
     const properties = Object.fromEntries(
       fields.map((field) => [field.jsonName, this.#field(field, isInput)]),
     );

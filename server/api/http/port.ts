@@ -17,7 +17,7 @@ import { assertMayOpen, OPENING } from '../services/bank-agent.ts';
 import { checkCluster, type Lineage } from '../services/cluster-check.ts';
 import { CONNECTIONS_MAX } from '../services/limits.ts';
 import type { ServicesHandle } from '../services/register.ts';
-import { type CallStatus, codeOf, HTTP_STATUSES, withTrailer } from '../services/status.ts';
+import { type CallStatus, errorCodeOf, HTTP_STATUSES, withTrailer } from '../services/status.ts';
 import { type OnDefect, toReportedStatus } from '../services/unary.ts';
 import { BodyBuffers, discardBody, refused, tooLarge } from './body.ts';
 import { CALLS } from './calls.ts';
@@ -274,7 +274,7 @@ class JsonApi {
     request: IncomingMessage,
     headers: Headers,
   ): Promise<HttpReply> {
-    const code = codeOf(failed);
+    const code = errorCodeOf(failed);
     const has = (trailer: string) => failed.metadata?.get(trailer)[0] !== undefined;
     const nothingDone =
       (failed.code === status.INVALID_ARGUMENT && !has(Trailer.partlyDone)) ||

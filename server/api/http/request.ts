@@ -8,8 +8,8 @@ import { invalid } from '../../core/codec/reader.ts';
 import { endOfString } from '../../core/json-text.ts';
 import {
   enumName,
-  fieldsOf,
   flagsOf,
+  formFields,
   formOf,
   type IntegerForm,
   isIgnored,
@@ -43,7 +43,7 @@ const required = perMessage(requiredOf);
 const fieldsByName = perMessage(
   (message) =>
     new Map(
-      fieldsOf(message).flatMap((field) => [
+      formFields(message).flatMap((field) => [
         [field.jsonName, field],
         [field.name, field],
       ]),
@@ -103,7 +103,7 @@ class RequestTranslator {
       if (field === undefined) {
         if (name === 'id' && isOfBank(schema))
           this.#fail('this call needs none, and is safe to repeat as it is; leave it out');
-        const known = fieldsOf(schema).map(({ jsonName }) => jsonName);
+        const known = formFields(schema).map(({ jsonName }) => jsonName);
         this.#fail(`unknown field; ${schema.name} has ${known.join(', ') || 'no fields'}`);
       }
       if (given.has(field)) this.#fail('given twice; give it once');

@@ -3,7 +3,7 @@ import { BinaryReader, WireType } from '@bufbuild/protobuf/wire';
 import { FeatureSet_FieldPresence } from '@bufbuild/protobuf/wkt';
 import {
   enumName,
-  fieldsOf,
+  formFields,
   formOf,
   type JsonForm,
   numberFormOf,
@@ -28,7 +28,7 @@ const DEFAULTS: Readonly<Record<JsonForm, Value>> = {
 };
 
 const layoutOf = perMessage((message) => ({
-  byNumber: new Map(fieldsOf(message).map((field) => [field.number, field])),
+  byNumber: new Map(formFields(message).map((field) => [field.number, field])),
   status: statusOf(message),
 }));
 

@@ -13,7 +13,7 @@ import {
   type GuardedOperation,
   isLayoutOperation,
   layoutRequestId,
-  type RightsChange,
+  type RightsUpdate,
 } from '../../core/registry/access-change.ts';
 import type { Topology } from '../../core/topology.ts';
 import type { Caller } from '../access/caller.ts';
@@ -35,7 +35,7 @@ export function accessHandlers(deps: ServiceDeps & ReadAllDeps) {
   const handle = asyncHandlers(deps.onDefect, NAME_BYTES_MAX);
   const changeRights = <Input extends DescMessage>(
     changed: { readonly input: Input; readonly output: DescMessage },
-    changeOf: (request: MessageShape<Input>) => RightsChange,
+    changeOf: (request: MessageShape<Input>) => RightsUpdate,
   ) =>
     handle(changed, async (request, caller, signal) => ({
       changed: await administration.changeRights(caller, changeOf(request), signal),
@@ -127,7 +127,7 @@ async function carryOut(
  * that a retried approval reports them too.
  */
 function changeMessage(
-  operation: RightsChange | GuardedOperation,
+  operation: RightsUpdate | GuardedOperation,
   topology: Topology | null,
 ): { change?: MessageInitShape<typeof ApprovedChangeSchema> } {
   switch (operation.change) {

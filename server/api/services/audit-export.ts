@@ -7,7 +7,7 @@ import {
   ExportResponseSchema,
   ExportUnitRequestSchema,
 } from '../../../proto/evenkeel/v1/audit_pb.ts';
-import type { ExportChunks, Exports } from '../../audit/export/exports.ts';
+import type { AuditExports, ExportChunks } from '../../audit/export/exports.ts';
 import { requestOf } from '../../audit/export/request.ts';
 import { decodeRequest, encodeMessage } from '../../core/codec/messages.ts';
 import { EvenkeelError } from '../../core/error.ts';
@@ -18,8 +18,8 @@ import { EXPORT_UNREAD_MS_MAX, EXPORTS_MAX, EXPORTS_RESERVE, NOTE_BYTES_MAX } fr
 import { type OnDefect, toReportedStatus } from './unary.ts';
 
 type Call = ServerWritableStream<Buffer, Buffer>;
-/** The methods of `Exports` that the export streams use. */
-export type Exporter = Pick<Exports, 'seal' | 'hasTaken' | 'export' | 'backup' | 'answer'>;
+/** The methods of `AuditExports` that the export streams use. */
+export type Exporter = Pick<AuditExports, 'seal' | 'hasTaken' | 'export' | 'backup' | 'answer'>;
 
 type Reader = Pick<Caller, 'onRefused'> & Partial<Pick<Caller, 'name'>>;
 

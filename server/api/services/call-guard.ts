@@ -11,7 +11,7 @@ import type { Latency } from '../latency/latency.ts';
 import { firstIdIn } from './first-id.ts';
 import { CALLS_MAX, REFUSAL_DELAY_MS_MAX } from './limits.ts';
 import type { RefusalThrottle } from './refusal-throttle.ts';
-import { type CallStatus, codeOf } from './status.ts';
+import { type CallStatus, errorCodeOf } from './status.ts';
 
 /** The limits and counters that all calls of a server share, whichever port they arrive on. */
 export interface CallLimits {
@@ -124,7 +124,7 @@ export class CallGuard {
     // A caller that has disconnected is still charged for the reading of its request.
     if (this.#hasEnded) return this.#charge(code);
     this.#hasEnded = true;
-    this.#onEnd?.(code === status.OK ? 'ok' : codeOf(sent));
+    this.#onEnd?.(code === status.OK ? 'ok' : errorCodeOf(sent));
     this.#onEnd = null;
     this.#limits.calls.release(this.caller.name, this);
     this.#record.end(code, details);

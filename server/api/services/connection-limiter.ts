@@ -87,7 +87,7 @@ interface Connection {
 }
 
 /** The HTTP/2 side of a new call, which grpc-js doesn't expose. */
-export interface IncomingCall {
+export interface Http2Call {
   readonly conn: ConnectionInfo;
   readonly stream: Http2Stream;
   readonly headers: IncomingHttpHeaders;
@@ -129,7 +129,7 @@ export class ConnectionLimiter {
    * The socket that was just handed to HTTP/2. The session event that follows doesn't expose it.
    */
   #accepted: Socket | null = null;
-  #arriving: IncomingCall | null = null;
+  #arriving: Http2Call | null = null;
   #sweepTimer: NodeJS.Timeout | undefined;
 
   /** `rules` is null on a server without TLS. */
@@ -145,7 +145,7 @@ export class ConnectionLimiter {
    * The HTTP/2 side of the call that is being set up. Valid only synchronously within an
    * interceptor.
    */
-  get arriving(): IncomingCall {
+  get arriving(): Http2Call {
     if (this.#arriving === null) throw new Error('no call is being set up');
     return this.#arriving;
   }

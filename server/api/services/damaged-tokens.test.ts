@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import type { TrialBalance } from '../../../ledger/books/trial-balance.ts';
+import type { TrialSums } from '../../../ledger/books/trial-balance.ts';
 import { EvenkeelError } from '../../core/error.ts';
 import { decodeCursor } from '../../core/feed/cursor.ts';
 import { Feed } from '../../core/feed/feed.ts';
@@ -40,7 +40,7 @@ const BALANCE = {
   epoch: 9,
   ledgers: [{ ledger: 978, codes: [{}, {}, {}, {}], pairs: [] }],
   wrong: [],
-} as unknown as TrialBalance;
+} as unknown as TrialSums;
 
 const CALLS: Readonly<Record<string, Call>> = {
   GetAccountTransfers: paged(ofAccount, (...asked) => readAccountPage(CONTEXT, ...asked)),

@@ -8,12 +8,12 @@ import {
   status,
 } from '@grpc/grpc-js';
 import { Trailer } from '../../../proto/trailers.ts';
-import { type CallStatus, codeOf, withTrailer } from './status.ts';
+import { type CallStatus, errorCodeOf, withTrailer } from './status.ts';
 
 function withCode(sent: Partial<StatusObject>): StatusObject {
   const own = { code: status.INTERNAL, details: '', ...sent } as CallStatus;
   const isCoded = own.code === status.OK || own.metadata?.get(Trailer.code)[0] !== undefined;
-  return (isCoded ? own : withTrailer(own, Trailer.code, codeOf(own))) as StatusObject;
+  return (isCoded ? own : withTrailer(own, Trailer.code, errorCodeOf(own))) as StatusObject;
 }
 
 /**

@@ -1,7 +1,7 @@
 import type { GetTopologyResponse } from '../../../proto/evenkeel/v1/cluster_pb.ts';
 import { EvenkeelError } from '../../core/error.ts';
 import { without } from '../../core/placement/lists.ts';
-import type { LayoutPlan } from '../../core/placement/request.ts';
+import type { LayoutSummary } from '../../core/placement/request.ts';
 import { withReconnect } from '../../system/net/reconnect.ts';
 
 /** Calls GetTopology on the server at this address. */
@@ -18,7 +18,7 @@ type ViewOf = (server: number) => Promise<GetTopologyResponse>;
 export async function assertFreeSpace(
   local: GetTopologyResponse,
   ask: FetchTopology,
-  { moves, keepers }: LayoutPlan,
+  { moves, keepers }: LayoutSummary,
 ): Promise<void> {
   const viewOf = viewsBy(local, ask);
   // A unit without a placement is on all servers already.

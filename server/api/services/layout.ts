@@ -7,8 +7,8 @@ import { ARBITER_URL_CHARS_MAX } from '../../core/limits.ts';
 import {
   arbiterProblem,
   type LayoutChange,
-  type LayoutPlan,
   type LayoutRequest,
+  type LayoutSummary,
 } from '../../core/placement/request.ts';
 import { isLayoutOperation } from '../../core/registry/access-change.ts';
 import { withReconnect } from '../../system/net/reconnect.ts';
@@ -108,7 +108,7 @@ export async function changeLayout(
   change: LayoutChange,
   id: string,
   signal: AbortSignal,
-): Promise<LayoutPlan> {
+): Promise<LayoutSummary> {
   if (['moveUnit', 'placeUnit', 'balance', 'setKeepers'].includes(change.change)) {
     // Make a dry run first, because the registry's own refusals say more than a lack of free space.
     const plan = await submit(deps, { id, change, isTrial: true }, signal);
@@ -134,13 +134,13 @@ function submit(
   { changes }: ServiceDeps,
   request: LayoutRequest,
   signal: AbortSignal,
-): Promise<LayoutPlan> {
+): Promise<LayoutSummary> {
   return callGateway(signal, (done) =>
     changes.changeLayout(request, (error, plan) => done(error, plan!)),
   );
 }
 
-function planMessage({ moves, keepers }: LayoutPlan) {
+function planMessage({ moves, keepers }: LayoutSummary) {
   const listed = moves.map(({ unit, from, to }) => ({
     unitId: unit,
     fromServerIds: [...from],

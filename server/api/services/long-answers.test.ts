@@ -1,7 +1,7 @@
 import { create } from '@bufbuild/protobuf';
 import { Client, credentials, status } from '@grpc/grpc-js';
 import { expect, it, onTestFinished } from 'vitest';
-import type { ClearingPair, TrialBalance } from '../../../ledger/books/trial-balance.ts';
+import type { ClearingSums, TrialSums } from '../../../ledger/books/trial-balance.ts';
 import {
   GetTopologyResponseSchema,
   LedgerInfoSchema,
@@ -43,10 +43,10 @@ it('the largest cluster with the most ledgers is within what clients take', () =
 });
 
 /** The balance has long sums, so that fewer pairs make a long answer. */
-function longBalance(): TrialBalance {
+function longBalance(): TrialSums {
   const sum = 2n ** 799n;
   const sums = { sentPending: sum, sentPosted: sum, receivedPending: sum, receivedPosted: sum };
-  const pairs: ClearingPair[] = Array.from({ length: 12_000 }, (_, i) => ({
+  const pairs: ClearingSums[] = Array.from({ length: 12_000 }, (_, i) => ({
     fromUnit: 1 + (i % UNITS_MAX),
     toUnit: 1 + Math.floor(i / UNITS_MAX),
     crossings: 3,

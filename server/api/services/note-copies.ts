@@ -8,7 +8,7 @@ import type { Gateway } from '../../core/gateway/api.ts';
 import { transferFieldsAt as fieldsOf } from '../../core/gateway/bank-rights.ts';
 import { READ_ROWS_MAX } from '../../core/limits.ts';
 import { ArchivedError } from '../../core/reads/archived.ts';
-import type { TransferQuery } from '../../core/reads/query.ts';
+import type { TransferFilter } from '../../core/reads/query.ts';
 import { rowTimestampOf } from '../../core/reads/row.ts';
 import { callGateway } from '../call-gateway.ts';
 
@@ -89,7 +89,7 @@ async function membersOf(
 ): Promise<NoteCopies> {
   const { id } = fieldsOf(head);
   const read = async (pastHorizon: boolean): Promise<NoteCopies> => {
-    const query: TransferQuery = {
+    const query: TransferFilter = {
       userData128: id,
       ledger: head[TransferWord.ledger]!,
       fromTimestamp: rowTimestampOf(head),

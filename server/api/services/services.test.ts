@@ -1,7 +1,7 @@
 import { status } from '@grpc/grpc-js';
 import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { until, useTurnClock } from '../../../proto/testing/clock.ts';
-import { bytesOf } from '../../core/codec/values.ts';
+import { wireBytes } from '../../core/codec/values.ts';
 import { EvenkeelError } from '../../core/error.ts';
 import { REQUEST_BYTES_MAX } from './limits.ts';
 import { NEXT_PAGE } from './testing/fake-gateway.ts';
@@ -108,7 +108,7 @@ describe('the Ledger service', () => {
     [{ accountIds: Array.from({ length: 257 }, () => [1]) }, 'account_ids: 257, must be 1 .. 256'],
     [{ accountIds: [[1], [2]], query: { limit: 4_096 } }, 'at most 4095 for 2 accounts'],
     [{ accountIds: [[1]], query: { accountId: [1] } }, 'query.account_id'],
-    [{ accountIds: [[...bytesOf(SPREAD_ID)]] }, 'account_ids[0]: is spread'],
+    [{ accountIds: [[...wireBytes(SPREAD_ID)]] }, 'account_ids[0]: is spread'],
     [{ accountIds: [[1]], query: { pageToken: [1] } }, 'query.page_token'],
   ])('refuses statements that are asked for wrongly (%#)', async (request, text) => {
     await expect(server.call('Ledger/GetStatements', request)).rejects.toMatchObject({

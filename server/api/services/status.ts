@@ -55,7 +55,7 @@ export function toCallStatus(error: unknown): CallStatus {
  * Returns an error's stable code from its trailer, or else the name of its gRPC status in lower
  * case.
  */
-export function codeOf({ code, details, metadata }: CallStatus): string {
+export function errorCodeOf({ code, details, metadata }: CallStatus): string {
   if (details.startsWith('Received message larger than max')) return 'message_too_large';
   return metadata?.get(Trailer.code)[0]?.toString() ?? status[code].toLowerCase();
 }

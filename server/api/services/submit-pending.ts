@@ -4,7 +4,7 @@
 import { EvenkeelError } from '../../core/error.ts';
 import type { AdmissionTicket } from '../../core/gateway/admission.ts';
 import type { LedgerGateway, RequestHandle } from '../../core/gateway/api.ts';
-import { hasResult, isAboutOne, type RouteGroup } from '../../core/gateway/coalescing.ts';
+import { hasResult, isCausedByOne, type RouteGroup } from '../../core/gateway/coalescing.ts';
 import { isAccessError } from '../access/refusals.ts';
 
 /**
@@ -143,6 +143,7 @@ export function isUnbegun(pending: PendingMessage): boolean {
 export function isUnbooked(pending: PendingMessage): boolean {
   const { error, begunBy } = pending;
   return (
-    isUnbegun(pending) || (begunBy === null && error instanceof EvenkeelError && isAboutOne(error))
+    isUnbegun(pending) ||
+    (begunBy === null && error instanceof EvenkeelError && isCausedByOne(error))
   );
 }

@@ -16,7 +16,7 @@ import { EvenkeelError } from '../../core/error.ts';
 import type { AdmissionTicket, Requester } from '../../core/gateway/admission.ts';
 import type { EarlyResults, GatewayDone, LedgerGateway } from '../../core/gateway/api.ts';
 import {
-  isAboutOne,
+  isCausedByOne,
   pickResults,
   type RouteGroup,
   routeOf,
@@ -351,7 +351,7 @@ export class SubmitStream {
     this.#scheduleFlush();
     const { members, ticket, open } = request;
     const first = members[0]!;
-    if (isCoalesced(request) && (isAboutOne(error) || isAccessError(error))) {
+    if (isCoalesced(request) && (isCausedByOne(error) || isAccessError(error))) {
       // One transfer made the whole request fail before it began. Resend them singly, so that it
       // fails alone.
       const singles = this.#takeOut(request, open, NO_WORDS);

@@ -1,17 +1,17 @@
 import { describe, expect, it } from 'vitest';
-import type { LedgerBalance, TrialBalance } from '../../../ledger/books/trial-balance.ts';
+import type { LedgerSums, TrialSums } from '../../../ledger/books/trial-balance.ts';
 import { trialBalancePage, trialBalanceQuery } from './trial-balance-page.ts';
 
 const NO_TOKEN = new Uint8Array(0);
 /** Only ledger 156 has a first code without settled sums, as that of clearing accounts is. */
-const ledger = (number: number, codes: number, pairs: number): LedgerBalance =>
+const ledger = (number: number, codes: number, pairs: number): LedgerSums =>
   ({
     ledger: number,
     codes: Array.from({ length: codes }, (_, code) => ({ code })),
     settled: Array.from({ length: codes }, (_, code) => ({ code })).slice(number === 156 ? 1 : 0),
     pairs: Array.from({ length: pairs }, (_, toUnit) => ({ toUnit })),
-  }) as unknown as LedgerBalance;
-const WHOLE: TrialBalance = {
+  }) as unknown as LedgerSums;
+const WHOLE: TrialSums = {
   epoch: 9,
   cuts: [{ unit: 1, timestamp: 5n }],
   ledgers: [ledger(156, 3, 4), ledger(392, 1, 0), ledger(978, 0, 5)],
@@ -20,12 +20,12 @@ const WHOLE: TrialBalance = {
 const ROWS = 13;
 
 /** Gives all rows in order, each with its ledger. */
-const rowsOf = ({ ledgers }: TrialBalance) =>
+const rowsOf = ({ ledgers }: TrialSums) =>
   ledgers.flatMap(({ ledger, codes, pairs }) => [...codes, ...pairs].map((row) => [ledger, row]));
 
 describe('a trial balance in pages', () => {
   it.each([1, 2, 3, 5, 12, 13, 14])('of %i rows has each row once, in order', (limit) => {
-    const pages: TrialBalance[] = [];
+    const pages: TrialSums[] = [];
     let token = NO_TOKEN;
     do {
       const page = trialBalancePage(WHOLE, trialBalanceQuery(0, limit, token));

@@ -1,4 +1,4 @@
-import type { LedgerBalance, TrialBalance } from '../../../ledger/books/trial-balance.ts';
+import type { LedgerSums, TrialSums } from '../../../ledger/books/trial-balance.ts';
 import { invalid } from '../../core/codec/reader.ts';
 import { CHECK_BYTES, isChecksumRight, putChecksum } from '../../core/reads/checksum.ts';
 
@@ -58,13 +58,13 @@ export function trialBalanceQuery(
  * appears on each of them.
  */
 export function trialBalancePage(
-  whole: TrialBalance,
+  whole: TrialSums,
   { ledger: only, limit, from }: TrialBalanceQuery,
-): { readonly balance: TrialBalance; readonly nextPageToken: Uint8Array } {
+): { readonly balance: TrialSums; readonly nextPageToken: Uint8Array } {
   if (limit === 0) return { balance: whole, nextPageToken: new Uint8Array(0) };
   const { epoch, cuts, ledgers, wrong } = whole;
   const to = from + limit;
-  const shown: LedgerBalance[] = [];
+  const shown: LedgerSums[] = [];
   let before = 0;
   for (const { ledger, codes, settled = [], pairs } of ledgers) {
     const pairsFrom = before + codes.length;

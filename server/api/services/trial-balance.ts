@@ -1,13 +1,13 @@
 import type { MessageInitShape } from '@bufbuild/protobuf';
 import type { handleUnaryCall } from '@grpc/grpc-js';
-import type { CodeBalance, TrialBalance } from '../../../ledger/books/trial-balance.ts';
+import type { CodeSums, TrialSums } from '../../../ledger/books/trial-balance.ts';
 import {
   Cluster,
   type CodeBalanceSchema,
   type GetTrialBalanceResponseSchema,
 } from '../../../proto/evenkeel/v1/cluster_pb.ts';
 import { holdsWhole, type Rights } from '../../core/access/rights.ts';
-import { bytesOf } from '../../core/codec/values.ts';
+import { wireBytes } from '../../core/codec/values.ts';
 import { EvenkeelError } from '../../core/error.ts';
 import type { TrialBalanceDone } from '../../core/gateway/api.ts';
 import { refusal } from '../access/refusals.ts';
@@ -68,7 +68,7 @@ function ownsLedger(rights: Rights, ledger: number): boolean {
   return holdsWhole(rights, 'reader', ledger) && holdsWhole(rights, 'writer', ledger);
 }
 
-function visibleTo(rights: Rights, balance: TrialBalance): TrialBalance {
+function visibleTo(rights: Rights, balance: TrialSums): TrialSums {
   return {
     ...balance,
     ledgers: balance.ledgers.filter(({ ledger }) => ownsLedger(rights, ledger)),
@@ -91,7 +91,7 @@ export function trialBalanceMessage({
   cuts,
   ledgers,
   wrong,
-}: TrialBalance): MessageInitShape<typeof GetTrialBalanceResponseSchema> {
+}: TrialSums): MessageInitShape<typeof GetTrialBalanceResponseSchema> {
   return {
     epoch,
     cuts: [...cuts],
@@ -104,22 +104,22 @@ export function trialBalanceMessage({
         fromUnitId: one.fromUnit,
         toUnitId: one.toUnit,
         crossings: BigInt(one.crossings),
-        sentPending: bytesOf(one.sentPending),
-        sentPosted: bytesOf(one.sentPosted),
-        receivedPending: bytesOf(one.receivedPending),
-        receivedPosted: bytesOf(one.receivedPosted),
+        sentPending: wireBytes(one.sentPending),
+        sentPosted: wireBytes(one.sentPosted),
+        receivedPending: wireBytes(one.receivedPending),
+        receivedPosted: wireBytes(one.receivedPosted),
       })),
     })),
   };
 }
 
-function codeMessage(one: CodeBalance): MessageInitShape<typeof CodeBalanceSchema> {
+function codeMessage(one: CodeSums): MessageInitShape<typeof CodeBalanceSchema> {
   return {
     code: one.code,
     accounts: BigInt(one.accounts),
-    debitsPending: bytesOf(one.debitsPending),
-    debitsPosted: bytesOf(one.debitsPosted),
-    creditsPending: bytesOf(one.creditsPending),
-    creditsPosted: bytesOf(one.creditsPosted),
+    debitsPending: wireBytes(one.debitsPending),
+    debitsPosted: wireBytes(one.debitsPosted),
+    creditsPending: wireBytes(one.creditsPending),
+    creditsPosted: wireBytes(one.creditsPosted),
   };
 }

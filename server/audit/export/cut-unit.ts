@@ -16,7 +16,7 @@ import { bytesOf, concat } from '../../../ledger/words.ts';
 import { NS_PER_MS } from '../../../proto/time.ts';
 import { EvenkeelError } from '../../core/error.ts';
 import { entriesOf, type LoggedUnit } from '../log/entries.ts';
-import { headOf } from '../log/epochs-log.ts';
+import { treeHeadOf } from '../log/epochs-log.ts';
 import type { LoggedEntries } from '../log/records.ts';
 import type { AuditStore } from '../log/store.ts';
 import { sealAt } from './period.ts';
@@ -45,7 +45,7 @@ export function* cutEnd(
     fromSize: first,
     frontier: frontierAt(store.tiles, first).map(toBase64),
     size: seal.leaf + 1,
-    root: toBase64(headOf(store, seal).root),
+    root: toBase64(treeHeadOf(store, seal).root),
   };
   yield { path: CutFile.crossings(unit), bytes: compressed(encodeCrossings(crossings)) };
   return {

@@ -43,7 +43,7 @@ export interface ExportHost {
  * Start-up data of an export thread. `replied` and `unwanted` are shared-memory flags that the main
  * thread sets, which reach the worker even while it is blocked or busy.
  */
-export interface ExportFlags {
+export interface ExportThreadData {
   readonly replied: Int32Array;
   readonly unwanted: Int32Array;
   /**
@@ -77,7 +77,11 @@ export class ExportThread {
   #hasEnded = false;
 
   constructor(host: ExportHost, isBrief = false) {
-    const workerData: ExportFlags = { replied: this.#replied, unwanted: this.#unwanted, isBrief };
+    const workerData: ExportThreadData = {
+      replied: this.#replied,
+      unwanted: this.#unwanted,
+      isBrief,
+    };
     this.#worker = new Worker(EXPORT_WORKER, { workerData });
     this.#pending.resolve(null);
     this.#worker.on('message', (message: FromExport) => {

@@ -5,11 +5,11 @@ import { EvenkeelError } from '../../core/error.ts';
 import { overloaded } from '../../core/gateway/admission.ts';
 import { cutSettingsOf } from './cut-settings.ts';
 import { type ExportTask, ExportThread } from './export-thread.ts';
-import { type HostOptions, hostOf } from './host.ts';
+import { type ExportHostOptions, hostOf } from './host.ts';
 import type { LogsLocation } from './open-logs.ts';
 import type { UnitResults } from './unit-requests.ts';
 
-export interface ExportsOptions extends HostOptions {
+export interface ExportsOptions extends ExportHostOptions {
   readonly place: LogsLocation;
   /**
    * Takes a new balance snapshot of all units (for 0), or waits for the one with this number.
@@ -40,7 +40,7 @@ const SPARE_MS = 5_000;
  * Starts a running server's exports: records and proofs for auditors, backup increments, and
  * responses to other servers' exports. The caller must close each one.
  */
-export class Exports {
+export class AuditExports {
   readonly #options: ExportsOptions;
   /**
    * Number of the newest cluster-wide snapshot that was taken for an export. Every replica that

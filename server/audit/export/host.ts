@@ -9,7 +9,7 @@ import type { ExportHost } from './export-thread.ts';
 
 type Chunks = AsyncGenerator<BundlePart>;
 
-export interface HostOptions {
+export interface ExportHostOptions {
   readonly config: ServerConfig;
   readonly core: Pick<Server, 'units' | 'unit' | 'registry' | 'health' | 'version'>;
   readonly repairs: Repairs;
@@ -36,7 +36,7 @@ const POLL_MS = 500;
  * Returns the main thread's services for one export thread. `close` cancels the current request to
  * another server.
  */
-export function hostOf(options: HostOptions): ExportHost & { close(): void } {
+export function hostOf(options: ExportHostOptions): ExportHost & { close(): void } {
   const { config, core, calls, repairs } = options;
   const self = config.server;
   const generations = new Map(core.units.map(({ unit }) => [unit, repairs.generationOf(unit)]));

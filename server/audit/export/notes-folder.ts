@@ -67,7 +67,7 @@ export class NotesFolder {
     const ids = new Set(request);
     const found: UnitResults['holds'] = [];
     for (const id of ids) {
-      const row = logged.rowOf(toBigInt(wordsOf(id), 0)) ?? 0n;
+      const row = logged.rowOf(toBigInt(keyWords(id), 0)) ?? 0n;
       this.#addRun(({ cursor }) => cursor.row < row);
       yield STILL_SEARCHING;
     }
@@ -86,7 +86,7 @@ export class NotesFolder {
   }
 
   sequences(keys: readonly string[]): UnitResults['sequences'] {
-    const notes = this.#logged.notes.notesAt(wordsOf(keys.join('')));
+    const notes = this.#logged.notes.notesAt(keyWords(keys.join('')));
     return notes.map((note) => note && sequenceOfNote(note, 0));
   }
 
@@ -229,7 +229,7 @@ function recordAt(records: Uint32Array, at: number): Uint32Array {
   return records.subarray(at, at + AUDIT_RECORD_WORDS);
 }
 
-export function wordsOf(key: string): Uint32Array {
+export function keyWords(key: string): Uint32Array {
   return asWords(Buffer.from(key, 'latin1'));
 }
 

@@ -12,7 +12,7 @@ import { toBigInt } from '../../../ledger/u128.ts';
 import { EvenkeelError } from '../../core/error.ts';
 import { archived } from '../log/base.ts';
 import type { ClusterLogs } from './cluster-logs.ts';
-import { STILL_SEARCHING, wordsOf } from './notes-folder.ts';
+import { keyWords, STILL_SEARCHING } from './notes-folder.ts';
 
 /**
  * Limit for one audit export on the number of notes (transfers' remittance information), plus the
@@ -98,7 +98,7 @@ export class NotesExport {
         if (base !== null)
           throw archived(base, 'a note of this bundle is among them, so leave out --notes');
       }
-      throw new Error(`no unit has the note of transfer ${toBigInt(wordsOf(lost), 0)}`);
+      throw new Error(`no unit has the note of transfer ${toBigInt(keyWords(lost), 0)}`);
     }
     const needed = folders.filter(({ holds, notes }) => holds.length + notes.length > 0);
     for (const { unit, holds, notes } of needed) {

@@ -14,7 +14,7 @@ import type {
   ExportRequestSchema,
 } from '../../../proto/evenkeel/v1/audit_pb.ts';
 import { invalid } from '../../core/codec/reader.ts';
-import { bytesOf, u128Of } from '../../core/codec/values.ts';
+import { u128Of, wireBytes } from '../../core/codec/values.ts';
 import { TIMESTAMP_MAX } from '../../core/reads/source.ts';
 
 /** Converts a request for an audit export to its protobuf message. */
@@ -44,9 +44,9 @@ function scopeMessage(scope: BundleScope): ExportRequest['scope'] {
       return { case: 'ledger', value: scope.ledger };
     case 'account':
     case 'balance':
-      return { case: scope.kind, value: bytesOf(scope.account) };
+      return { case: scope.kind, value: wireBytes(scope.account) };
     case 'transfer':
-      return { case: 'transfer', value: bytesOf(scope.transfer) };
+      return { case: 'transfer', value: wireBytes(scope.transfer) };
     default:
       return { case: scope.kind, value: true };
   }

@@ -1,6 +1,6 @@
 import { toBase64 } from '../../../ledger/audit/base64.ts';
 import type { LoggedUnit } from '../log/entries.ts';
-import { headOf } from '../log/epochs-log.ts';
+import { treeHeadOf } from '../log/epochs-log.ts';
 import { blocksOf, cutEnd } from './cut-unit.ts';
 import { NotesFolder } from './notes-folder.ts';
 import { coveredEpoch, sealAt } from './period.ts';
@@ -36,7 +36,7 @@ export function* serveRequest(
       };
     case 'head': {
       const seal = sealAt(store, request.epoch);
-      const { size, root } = headOf(store, seal);
+      const { size, root } = treeHeadOf(store, seal);
       return { size, root: toBase64(root), time: `${seal.timestamp}`, row: `${seal.cursor.row}` };
     }
     case 'folder':

@@ -4,9 +4,9 @@ import type { BundlePart } from '../../../ledger/audit/bundle/request.ts';
 import { EvenkeelError } from '../../core/error.ts';
 import type { CorruptionReport } from '../log/corruption.ts';
 import type {
-  ExportFlags,
   ExportHost,
   ExportTask,
+  ExportThreadData,
   FromExport,
   HostReply,
   ToExport,
@@ -14,7 +14,7 @@ import type {
 
 /** The export thread. It runs one export at a time, and produces a chunk on each request. */
 const port = parentPort!;
-const { replied, unwanted, isBrief } = workerData as ExportFlags;
+const { replied, unwanted, isBrief } = workerData as ExportThreadData;
 
 /**
  * Linux nice value of the export thread (19 is the lowest priority), so that it mostly uses CPU

@@ -4,7 +4,7 @@ import type { CheckPhase } from './check.ts';
 import { assertIntact, BooksBehind, blameOf } from './corruption.ts';
 import { AuditStore, CHECKED_END } from './store.ts';
 
-export interface CheckerOptions {
+export interface StoreCheckerOptions {
   readonly storeFile: string;
   /**
    * The audit log's first public key. The log's file stores it too, so that a file made with
@@ -40,14 +40,14 @@ const RETRY_MS = 60_000;
  * saves its progress in a file next to it.
  */
 export class StoreChecker {
-  readonly #options: CheckerOptions;
+  readonly #options: StoreCheckerOptions;
   #progress: CheckProgress;
   #steps: Generator<void> | null = null;
   #isRequested = false;
   #savedMs = Number.NEGATIVE_INFINITY;
   #failed = { atMs: Number.NEGATIVE_INFINITY, message: '' };
 
-  constructor(options: CheckerOptions) {
+  constructor(options: StoreCheckerOptions) {
     this.#options = options;
     this.#progress = progressIn(options.storeFile + CHECKED_END);
   }

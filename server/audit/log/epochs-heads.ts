@@ -1,5 +1,5 @@
 import type { TreeHead } from '../../../ledger/audit/tree.ts';
-import { headOf } from './epochs-log.ts';
+import { treeHeadOf } from './epochs-log.ts';
 import type { StoredSeal } from './records.ts';
 import type { AuditStore } from './store.ts';
 
@@ -36,7 +36,7 @@ export function sealsOf(epoch: number, units: UnitStores): (StoredSeal | null)[]
 
 export function ownHeads(epoch: number, units: UnitStores): TreeHead[] {
   return sealsOf(epoch, units).map((seal, i) =>
-    seal ? units[i]!.guarded(() => headOf(units[i]!, seal)) : UNKNOWN,
+    seal ? units[i]!.guarded(() => treeHeadOf(units[i]!, seal)) : UNKNOWN,
   );
 }
 

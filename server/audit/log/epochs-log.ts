@@ -7,7 +7,7 @@ import type { AuditStore } from './store.ts';
  * Returns the size and Merkle root of a unit's audit log up to and including the record of this
  * balance snapshot (seal).
  */
-export function headOf({ tiles }: AuditStore, { leaf }: StoredSeal): TreeHead {
+export function treeHeadOf({ tiles }: AuditStore, { leaf }: StoredSeal): TreeHead {
   return { size: leaf + 1, root: rootAt(tiles, leaf + 1) };
 }
 

@@ -7,7 +7,7 @@ import { leafHash } from '../../../ledger/audit/hash.ts';
 import { addLeaves } from '../../../ledger/audit/tree.ts';
 import { MadeUpUnit, madeUpLogs, slotsOf } from '../testing/made-up-logs.ts';
 import type { UnitStores } from './epochs-heads.ts';
-import { headOf } from './epochs-log.ts';
+import { treeHeadOf } from './epochs-log.ts';
 import { EpochsTailer } from './epochs-tailer.ts';
 import { AuditStore, EPOCHS_LOG, storeFile } from './store.ts';
 
@@ -25,7 +25,7 @@ const [ONE, TWO] = RIGHT.units.map(({ store }) => store) as [AuditStore, AuditSt
 const WRONG_TWO = madeUpLogs(sealedUnits([16]), EPOCHS.length).units[1]!.store;
 const ROOT = RIGHT.epochs.rootAt(3);
 const ENTRIES = EPOCHS.map((epoch) => {
-  const heads = [ONE, TWO].map((store) => headOf(store, store.sealOf(epoch)!));
+  const heads = [ONE, TWO].map((store) => treeHeadOf(store, store.sealOf(epoch)!));
   return epochEntry(epoch, heads);
 });
 

@@ -2,14 +2,14 @@ import { epochEntry, epochOf, headsIn } from '../../../ledger/audit/epochs.ts';
 import type { TreeHead } from '../../../ledger/audit/tree.ts';
 import { closedOnError } from '../../books/file/closing.ts';
 import { epochsPhases } from './check.ts';
-import { type CheckerOptions, StoreChecker } from './checker.ts';
+import { StoreChecker, type StoreCheckerOptions } from './checker.ts';
 import { assertIntact, type CorruptionReport, isStoreCorrupt } from './corruption.ts';
 import { agreedHeads, ownHeads, sealsOf, type UnitStores } from './epochs-heads.ts';
 import { EpochsLog } from './epochs-log.ts';
 import type { LogProgress } from './progress.ts';
 import { AuditStore, EPOCHS_LOG, removeStore } from './store.ts';
 
-export interface EpochsTailerOptions extends CheckerOptions {
+export interface EpochsTailerOptions extends StoreCheckerOptions {
   /** Called when the audit log's file was found corrupt, and is being rebuilt. */
   readonly found: (finding: CorruptionReport) => void;
   readonly zone: string;

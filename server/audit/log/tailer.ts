@@ -5,7 +5,7 @@ import { closedOnError } from '../../books/file/closing.ts';
 import type { FeedCommit } from '../../books/storage/commit-feed.ts';
 import type { BooksSource } from './base.ts';
 import { unitPhases } from './check.ts';
-import { type CheckerOptions, StoreChecker } from './checker.ts';
+import { StoreChecker, type StoreCheckerOptions } from './checker.ts';
 import { blameOf, type CorruptionReport, isStoreCorrupt, unlessBehind } from './corruption.ts';
 import { attachBooks } from './entries.ts';
 import type { LogProgress } from './progress.ts';
@@ -13,7 +13,7 @@ import { provedSeal } from './proved-seal.ts';
 import { RecentCommits } from './recent-commits.ts';
 import { accountsDue } from './seal-pace.ts';
 import { AuditStore, removeStore, StoreVersion } from './store.ts';
-import { UnitLog } from './unit-log.ts';
+import { UnitAuditLog } from './unit-log.ts';
 
 /** A reader of one unit's SQLite database (books), from which the audit log takes its records. */
 export interface TailedBooks extends BooksSource {
@@ -24,7 +24,7 @@ export interface TailedBooks extends BooksSource {
   close(): void;
 }
 
-export interface TailerOptions extends CheckerOptions {
+export interface TailerOptions extends StoreCheckerOptions {
   readonly unit: number;
   readonly saltKey: Uint8Array;
   /** The SHA-256 hasher, shared by all units. */
@@ -77,7 +77,7 @@ export class UnitTailer {
   readonly checker: StoreChecker;
   readonly #options: TailerOptions;
   readonly #recent: RecentCommits;
-  #open: { readonly store: AuditStore; readonly log: UnitLog } | null = null;
+  #open: { readonly store: AuditStore; readonly log: UnitAuditLog } | null = null;
   #books: TailedBooks | null = null;
   /** Number of transfers that are in the audit log. */
   #transfers = 0;
@@ -118,7 +118,7 @@ export class UnitTailer {
   }
 
   /** The open log and its store. Null before it is opened, and while it can't be opened. */
-  get open(): { readonly store: AuditStore; readonly log: UnitLog } | null {
+  get open(): { readonly store: AuditStore; readonly log: UnitAuditLog } | null {
     return this.#open;
   }
 
@@ -282,7 +282,7 @@ export class UnitTailer {
    * spread over time to leave CPU for transfers, and it returns false if it is ahead of that
    * schedule.
    */
-  #continueSeal(log: UnitLog): boolean {
+  #continueSeal(log: UnitAuditLog): boolean {
     const { nowMs, lagMax, isCrowded } = this.#options;
     const { timestamp, accounts, hashed } = log.openSeal!;
     this.#countBehind();
@@ -310,11 +310,11 @@ export class UnitTailer {
     this.#behind = Math.max(0, transfers - this.#transfers);
   }
 
-  #ageMsOf({ newestRow }: UnitLog): number {
+  #ageMsOf({ newestRow }: UnitAuditLog): number {
     return Math.max(0, this.#options.nowMs() - Number(newestRow / NS_PER_MS));
   }
 
-  #openStore(source: TailedBooks): { readonly store: AuditStore; readonly log: UnitLog } {
+  #openStore(source: TailedBooks): { readonly store: AuditStore; readonly log: UnitAuditLog } {
     const { saltKey, hasher, storeFile, firstKey } = this.#options;
     const store = AuditStore.openToWrite(storeFile, firstKey);
     attachBooks({ store, source, saltKey });
@@ -322,7 +322,7 @@ export class UnitTailer {
     return closedOnError(store, () => {
       const seal = store.newestSeal();
       if (seal !== null) provedSeal({ store, source, saltKey }, seal.epoch);
-      const log = new UnitLog(saltKey, hasher, store);
+      const log = new UnitAuditLog(saltKey, hasher, store);
       this.#transfers = source.transfers() - source.transfersAfter(log.newestRow);
       return { store, log };
     });

@@ -14,7 +14,7 @@ const MARK_LEAVES = 4_096;
  * One unit's audit log on a server: hashes records from the unit's database into a Merkle tree, and
  * stores the hashes and balance snapshots in the log's own file.
  */
-export class UnitLog {
+export class UnitAuditLog {
   readonly #log: AuditLog;
   readonly #store: AuditStore;
   /** The generation of the key that currently signs the log. */

@@ -15,7 +15,7 @@ import { Notary, type OpenLog } from '../signing/notary.ts';
 import { Signatures } from '../signing/signatures.ts';
 import { SignedSizes } from '../signing/signed-sizes.ts';
 import { lanesWith } from './lanes.ts';
-import type { AuditTask, BooksState, KnownHeads, NextKeys } from './messages.ts';
+import type { AuditTask, BooksStatus, KnownHeads, NextKeys } from './messages.ts';
 
 export interface AuditorDeps {
   readonly openBooks: (file: string) => TailedBooks;
@@ -65,7 +65,7 @@ export class Auditor {
    * reported by other servers. 0 means unknown.
    */
   #heardGenerations: readonly number[] = [];
-  readonly #books = new Map<number, BooksState>();
+  readonly #books = new Map<number, BooksStatus>();
   /**
    * Logs that were rebuilt because other servers had a different root. Rebuilding again from the
    * same database would not help.
@@ -147,7 +147,7 @@ export class Auditor {
     for (const unit of units) this.#byUnit.get(unit)?.notify();
   }
 
-  booksChanged(books: BooksState): void {
+  booksChanged(books: BooksStatus): void {
     const { unit, generation, isUsable } = books;
     const previous = this.#books.get(unit) ?? { generation: 0, isUsable: true };
     if (generation === previous.generation && isUsable === previous.isUsable) return;

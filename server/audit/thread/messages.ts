@@ -22,7 +22,7 @@ export interface AuditTask extends Signer {
   readonly checkMs: number;
 }
 
-export interface BooksState {
+export interface BooksStatus {
   readonly unit: number;
   /** A number that changes whenever the file of the unit's database is replaced. */
   readonly generation: number;
@@ -59,7 +59,7 @@ export interface AuditRpc {
    * response.
    */
   hold(logs: readonly number[]): void;
-  booksChanged(books: BooksState): void;
+  booksChanged(books: BooksStatus): void;
   /** Reports corruption that an export has found in an audit log's file. */
   found(finding: CorruptionReport): void;
   /** Reports that 2 other servers have a different root for this log, which is then rebuilt. */

@@ -9,7 +9,7 @@ import { type BooksBase, decodeBase, encodeBase } from '../../core/books/base.ts
 import { u64At } from '../../core/words.ts';
 import { BooksCorruption } from './checksums/corruption-error.ts';
 import { tableOf } from './checksums/tables.ts';
-import { keyOf } from './columns.ts';
+import { idBlob } from './columns.ts';
 import { appendCrc, stripCrc } from './with-crc.ts';
 
 const FRAME_OPTIONS = { params: { [constants.ZSTD_c_compressionLevel]: 1 } };
@@ -133,7 +133,7 @@ export function* keptEntries(rows: Uint32Array, horizon: Horizon): Generator<[Bu
     for (const side of [TransferWord.debitAccountId, TransferWord.creditAccountId]) {
       const isAway = (side === TransferWord.debitAccountId ? clearsDebit : clearsCredit)(rows, at);
       if (isAway || !horizon.keepsFor(rows, at, side)) continue;
-      yield [keyOf(rows, at + side), u64At(rows, at + TransferRowWord.rowTimestamp)];
+      yield [idBlob(rows, at + side), u64At(rows, at + TransferRowWord.rowTimestamp)];
     }
   }
 }

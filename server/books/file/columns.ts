@@ -150,7 +150,7 @@ function makeFourDigits(): Uint32Array {
  * Returns the id at `id[at]` as 16 big-endian bytes, the form in which SQLite stores and compares
  * it.
  */
-export function keyOf(id: Uint32Array, at: number): Buffer {
+export function idBlob(id: Uint32Array, at: number): Buffer {
   const key = new Uint32Array(4);
   putId(key, 0, id, at);
   return Buffer.from(key.buffer);

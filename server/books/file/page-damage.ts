@@ -5,13 +5,13 @@ import { closeSync, ftruncateSync, openSync, readFileSync, writeSync } from 'nod
  * (docs/concepts/guarantees.md).
  */
 export const DAMAGES = ['flipped', 'zeroed', 'cut off', 'stale', 'misplaced'] as const;
-export type Damage = (typeof DAMAGES)[number];
+export type DamageKind = (typeof DAMAGES)[number];
 
 /** Number of leading bytes of an SQLite page that hold its header and first cell pointers. */
 const HEAD_BYTES = 16;
 
 export interface PageDamage {
-  readonly kind: Damage;
+  readonly kind: DamageKind;
   /** Byte offset of the page in the file. */
   readonly offset: number;
   readonly pageBytes: number;

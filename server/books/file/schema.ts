@@ -134,7 +134,7 @@ const ACCOUNT_BLOCKS = `
  * The single row of the table `meta`: the file's identity, its position in the Raft log, and counts
  * and checksums of the other tables.
  */
-export interface Meta extends RowSums {
+export interface BooksMeta extends RowSums {
   unit: number;
   clusterId: string;
   formatVersion: number;
@@ -196,7 +196,12 @@ export function createSchema(database: Database, unit: number, clusterId: string
 }
 
 /** Throws `books_foreign` unless `meta` names this unit and this cluster. */
-export function assertIdentity(meta: Meta, file: string, unit: number, clusterId: string): void {
+export function assertIdentity(
+  meta: BooksMeta,
+  file: string,
+  unit: number,
+  clusterId: string,
+): void {
   if (meta.clusterId !== clusterId) {
     throw foreign(`${file} belongs to cluster ${meta.clusterId}, not to cluster ${clusterId}`);
   }
@@ -231,7 +236,10 @@ const META_COLUMNS = `unit, cluster_id AS clusterId, format_version AS formatVer
  * Reads and verifies the row of the table `meta`. Throws `books_foreign` unless the file's format
  * is among `formats`.
  */
-export function readMeta(database: Database, formats: readonly number[] = [FORMAT_VERSION]): Meta {
+export function readMeta(
+  database: Database,
+  formats: readonly number[] = [FORMAT_VERSION],
+): BooksMeta {
   const meta = readRowOnly(database, formats);
   if (meta.formatVersion !== FORMAT_VERSION) return meta;
   // Reread the row in the transaction in which the Merkle trees verify it.
@@ -245,7 +253,7 @@ export function readMeta(database: Database, formats: readonly number[] = [FORMA
  * Reads the row of `meta`, verified only by its own CRC-32. That also works for older formats,
  * which have no Merkle trees.
  */
-function readRowOnly(database: Database, formats: readonly number[]): Meta {
+function readRowOnly(database: Database, formats: readonly number[]): BooksMeta {
   const row = readMetaRow(database, formats);
   if (row === undefined) throw corruptBooks(`${database.name}: table meta is empty`);
   if (!hasItsTypes(row))
@@ -278,7 +286,7 @@ function readMetaRow(database: Database, formats: readonly number[]): MetaRow | 
   }
 }
 
-type MetaRow = Record<keyof Meta | 'crc', bigint | string | Uint8Array | null>;
+type MetaRow = Record<keyof BooksMeta | 'crc', bigint | string | Uint8Array | null>;
 
 /**
  * Whether each column of the `meta` row has its declared type. SQLite checks STRICT tables on
@@ -292,7 +300,7 @@ function hasItsTypes({ clusterId, digest, membership, slots, ...integers }: Meta
   );
 }
 
-function metaOf(row: MetaRow): Meta {
+function metaOf(row: MetaRow): BooksMeta {
   return {
     unit: Number(row.unit),
     clusterId: String(row.clusterId),
@@ -326,13 +334,13 @@ function otherFormat({ name }: Database, format: number): EvenkeelError {
   );
 }
 
-export function writeMeta(database: Database, meta: Meta): void {
+export function writeMeta(database: Database, meta: BooksMeta): void {
   const tables = tablesOf(database);
   tables.atomically(() => tables.get('meta').track(1, putMetaRow(database, meta)));
 }
 
 /** Writes the row of `meta` without updating its Merkle tree, and returns the row's CRC-32. */
-function putMetaRow(database: Database, meta: Meta): number {
+function putMetaRow(database: Database, meta: BooksMeta): number {
   const crc = metaCrc(meta);
   const sql = `INSERT OR REPLACE INTO meta VALUES (1, :unit, :clusterId, :formatVersion, :index,
     :term, :lastTimestamp, :digest, :ruleVersion, :transferCount, :requestedCount, :burntCount, :decisionCount,
@@ -342,7 +350,7 @@ function putMetaRow(database: Database, meta: Meta): number {
   return crc;
 }
 
-function metaCrc(meta: Meta): number {
+function metaCrc(meta: BooksMeta): number {
   const { slots, membership, ...rest } = meta;
   // Sort the fields, so that the checksum doesn't depend on the order of the object's properties.
   const text = Object.entries(rest)

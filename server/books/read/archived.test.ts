@@ -24,7 +24,7 @@ import {
   packTransferQuery,
 } from '../../core/reads/filter.ts';
 import { isArchived, lookupNotes } from '../../core/reads/notes.ts';
-import type { AccountTransfersRequest, TransferQuery } from '../../core/reads/query.ts';
+import type { AccountTransfersRequest, TransferFilter } from '../../core/reads/query.ts';
 import { rowTimestampOf } from '../../core/reads/row.ts';
 import { type ReadSource, TIMESTAMP_MAX } from '../../core/reads/source.ts';
 import { concat } from '../../core/words.ts';
@@ -113,7 +113,7 @@ function statement(id: bigint, query: Partial<AccountTransfersRequest>, isSpread
   return pages(RECORD_WORDS, rowWords, (on, token, done) => read(on, { filter, token }, done));
 }
 
-function transfers(query: Partial<TransferQuery>): Read {
+function transfers(query: Partial<TransferFilter>): Read {
   const filter = packTransferQuery({ ...ALL, ...query });
   return pages(0, TRANSFER_ROW_WORDS, (on, token, done) => {
     return readQueryPage(on, 'transfers', { filter, token }, done);

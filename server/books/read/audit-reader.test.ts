@@ -23,7 +23,7 @@ beforeEach(() => {
   prepareFile(file, UNIT, 'c');
   const writer = new BooksWriter(file, UNIT);
   writer.commit(
-    new WriteBatchMaker(UNIT, { seed: 9 }).next({ accounts: 5, transfers: 200, burnt: 2 }),
+    new WriteBatchMaker(UNIT, { seed: 9 }).next({ accounts: 5, transfers: 200, failedIds: 2 }),
   );
   writer.close();
 });

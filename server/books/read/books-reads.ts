@@ -1,6 +1,6 @@
 import type { BooksImage } from '../../../ledger/write-batch.ts';
 import type {
-  AccountTransfersQuery,
+  AccountRowsQuery,
   HistoryBalances,
   LookUp,
   ScanQuery,
@@ -14,7 +14,7 @@ import type { BooksReader } from './reader.ts';
  * Implements the read methods of `Books` (a unit's durable state) for servers and the simulator. A
  * read that meets corruption reports it to `recordCorruption`, which starts the repair.
  */
-export abstract class BooksReads {
+export abstract class SqlReads {
   abstract readonly corruption: string | null;
 
   /** The reader of the unit's SQLite file. Throws if the file can't be opened. */
@@ -40,7 +40,7 @@ export abstract class BooksReads {
     return this.reading(() => this.reader.rowsAt(timestamps));
   }
 
-  accountTransfers(query: AccountTransfersQuery): Uint32Array[] {
+  accountTransfers(query: AccountRowsQuery): Uint32Array[] {
     return this.reading(() => this.reader.accountTransfers(query));
   }
 

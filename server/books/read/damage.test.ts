@@ -15,7 +15,7 @@ import {
 import { u64At } from '../../core/words.ts';
 import { booksFile, openToWrite, prepareFile } from '../file/connection.ts';
 import { IDS } from '../runs/entries.ts';
-import { keyOf } from '../runs/reader.ts';
+import { runKey } from '../runs/reader.ts';
 import { RunWriter } from '../runs/writer.ts';
 import { bless } from '../testing/bless.ts';
 import { insertSingleRow } from '../testing/old-books.ts';
@@ -171,7 +171,7 @@ describe('corruption caused through SQL is detected too', () => {
     const timestamp = u64At(rows, TransferRowWord.rowTimestamp) + later;
     const database = openToWrite(file);
     const runs = new RunWriter(database);
-    runs.add(IDS, keyOf([9, 9, 9, 9], timestamp));
+    runs.add(IDS, runKey([9, 9, 9, 9], timestamp));
     runs.save(300);
     database.close();
     expect(() => reading((reader) => reader.lookUp(Uint32Array.of(9, 9, 9, 9)))).toThrow(message);

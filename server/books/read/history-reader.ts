@@ -4,7 +4,7 @@ import type { HistoryBalances } from '../../core/books/books.ts';
 import { TIMESTAMP_MAX } from '../../core/reads/source.ts';
 import type { CheckedFile } from '../file/checked-file.ts';
 import { HISTORY, timestampOf } from '../runs/entries.ts';
-import { keyOf, type RunReader } from '../runs/reader.ts';
+import { type RunReader, runKey } from '../runs/reader.ts';
 import { probeAccount } from './image-reader.ts';
 
 /**
@@ -64,7 +64,7 @@ export class HistoryReader {
     skip: number,
     reversed: boolean,
   ): Uint32Array | null {
-    const [low, high] = [keyOf([handle], from), keyOf([handle], to)];
+    const [low, high] = [runKey([handle], from), runKey([handle], to)];
     return this.#runs.find(HISTORY, { low, high, skip, limit: 1, reversed })[0] ?? null;
   }
 }

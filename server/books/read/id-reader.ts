@@ -3,7 +3,7 @@ import { wordsOf } from '../../../ledger/words.ts';
 import type { CheckedFile } from '../file/checked-file.ts';
 import type { CheckedTable } from '../file/checksums/table.ts';
 import { tableOf } from '../file/checksums/tables.ts';
-import { idColumn, idWords, keyOf } from '../file/columns.ts';
+import { idBlob, idColumn, idWords } from '../file/columns.ts';
 import type { FailedIdColumns } from '../file/with-crc.ts';
 import { IDS, keyAfter, swapOrder } from '../runs/entries.ts';
 import { RunReader } from '../runs/reader.ts';
@@ -47,7 +47,7 @@ export class IdReader {
       // Stop at the last id of a full page. Failed ids beyond it would be read in vain, again for
       // each page.
       const isFull = limit > 0 && inRuns.length === limit * ID_WORDS;
-      const last = isFull ? keyOf(inRuns, inRuns.length - ID_WORDS) : LAST_KEY;
+      const last = isFull ? idBlob(inRuns, inRuns.length - ID_WORDS) : LAST_KEY;
       return merged(inRuns, this.#failedIdsAfter(id, last, limit), limit);
     };
     return this.#file.reading('transfer_id', () => this.#runs.reading(read));
@@ -86,7 +86,7 @@ export class IdReader {
   }
 
   #failedIdsAfter(id: Uint32Array | null, last: Uint8Array, limit: number): Uint32Array {
-    const after = id === null ? undefined : [keyOf(id, 0)];
+    const after = id === null ? undefined : [idBlob(id, 0)];
     const rows = this.#failed.rows<FailedIdColumns>({ after, end: [last], limit });
     // Reversing the bytes is its own inverse.
     return idColumn(wordsOf(Buffer.concat(rows.map(([key]) => key))), ID_WORDS);

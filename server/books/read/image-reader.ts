@@ -20,7 +20,7 @@ import type { CheckedFile } from '../file/checked-file.ts';
 import type { TableName } from '../file/checksums/layouts.ts';
 import { prepared } from '../file/checksums/prepared.ts';
 import { tableOf, tablesOf } from '../file/checksums/tables.ts';
-import { keyOf } from '../file/columns.ts';
+import { idBlob } from '../file/columns.ts';
 import { crc32OfWords } from '../file/crc32.ts';
 import { unpackDeltas } from '../file/delta-block.ts';
 import { readMeta } from '../file/schema.ts';
@@ -95,7 +95,7 @@ export function probeAccount(
   id: Uint32Array,
 ): { readonly handle: number; readonly row: Uint32Array } | null {
   const find = prepared(file.database, 'SELECT rowid FROM account_row WHERE id = ?').pluck();
-  const rowid = find.get(keyOf(id, 0)) as number | undefined;
+  const rowid = find.get(idBlob(id, 0)) as number | undefined;
   if (rowid === undefined) return null;
   const stored = tableOf(file.database, 'account_row').get<[bigint, Buffer]>(rowid);
   const row = stored && wordsOf(stored[1]);

@@ -3,7 +3,7 @@ import { SEALED_ACCOUNT_WORDS, SealedAccountWord } from '../../../ledger/audit-l
 import { BALANCES_WORDS } from '../../../ledger/layout.ts';
 import type { BooksImage } from '../../../ledger/write-batch.ts';
 import type {
-  AccountTransfersQuery,
+  AccountRowsQuery,
   HistoryBalances,
   LookUp,
   ScanQuery,
@@ -12,10 +12,10 @@ import type { BaseReader } from '../file/base.ts';
 import { CheckedFile } from '../file/checked-file.ts';
 import { between } from '../file/checksums/table.ts';
 import { tableOf, tablesOf } from '../file/checksums/tables.ts';
-import { keyOf } from '../file/columns.ts';
+import { idBlob } from '../file/columns.ts';
 import { openToRead } from '../file/connection.ts';
 import { type PageUsage, pagesOf } from '../file/pages.ts';
-import { type Meta, readMeta } from '../file/schema.ts';
+import { type BooksMeta, readMeta } from '../file/schema.ts';
 import { HistoryReader } from './history-reader.ts';
 import { IdReader } from './id-reader.ts';
 import { readImage } from './image-reader.ts';
@@ -61,7 +61,7 @@ export class BooksReader {
     return this.#meta().transferCount;
   }
 
-  #meta(): Meta {
+  #meta(): BooksMeta {
     return this.#file.reading('meta', () => readMeta(this.#file.database));
   }
 
@@ -97,17 +97,17 @@ export class BooksReader {
     return this.#scans.scan(query);
   }
 
-  accountTransfers(query: AccountTransfersQuery): Uint32Array[] {
+  accountTransfers(query: AccountRowsQuery): Uint32Array[] {
     return tablesOf(this.#file.database).atomically(() => this.#accountTransfers(query));
   }
 
-  #accountTransfers(query: AccountTransfersQuery): Uint32Array[] {
+  #accountTransfers(query: AccountRowsQuery): Uint32Array[] {
     const { accountId, fromTimestamp, toTimestamp, reversed, limit } = query;
     const base = this.archive.row;
     if (base === 0n || fromTimestamp > base) return walkTransfers(this, query);
     const linked = (limit: number): Uint32Array[] =>
       walkTransfers(this, { ...query, fromTimestamp: base + 1n, limit });
-    const account = keyOf(accountId, 0);
+    const account = idBlob(accountId, 0);
     const last = toTimestamp < base ? toTimestamp : base;
     const range = between([account, fromTimestamp], [account, last], reversed);
     const kept = (limit: number): Uint32Array[] =>

@@ -7,7 +7,7 @@ import type { CheckedFile } from '../file/checked-file.ts';
 import { between } from '../file/checksums/table.ts';
 import { tableOf, tablesOf } from '../file/checksums/tables.ts';
 import { timestampOf, USER_DATA } from '../runs/entries.ts';
-import { keyOf } from '../runs/reader.ts';
+import { runKey } from '../runs/reader.ts';
 import type { RowReader } from './row-reader.ts';
 import type { RowSpan } from './stored-rows.ts';
 
@@ -66,7 +66,7 @@ export class ScanReader {
       value.push(Number(BigInt.asUintN(32, source.value >> BigInt(shift))));
     }
     return runs
-      .find(index, { low: keyOf(value, from), high: keyOf(value, to), limit, reversed })
+      .find(index, { low: runKey(value, from), high: runKey(value, to), limit, reversed })
       .map((entry) => timestampOf(index, entry, 0));
   }
 

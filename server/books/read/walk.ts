@@ -1,5 +1,5 @@
 import { TransferRowWord } from '../../../ledger/layout.ts';
-import type { AccountTransfersQuery } from '../../core/books/books.ts';
+import type { AccountRowsQuery } from '../../core/books/books.ts';
 import { sideOf } from '../../core/books/row.ts';
 import { u64At } from '../../core/words.ts';
 
@@ -23,12 +23,12 @@ export interface LinkedHistory {
  * supplies the starting point. So a query reads at most `limit` + 128 rows, whatever the account's
  * age and the direction, and holds at most `limit`. Reading a row takes a few microseconds.
  */
-export function walkTransfers(history: LinkedHistory, query: AccountTransfersQuery): Uint32Array[] {
+export function walkTransfers(history: LinkedHistory, query: AccountRowsQuery): Uint32Array[] {
   if (query.newestRowTimestamp === 0n || query.limit <= 0) return [];
   return query.reversed ? newestFirst(history, query) : oldestFirst(history, query);
 }
 
-function newestFirst(history: LinkedHistory, query: AccountTransfersQuery): Uint32Array[] {
+function newestFirst(history: LinkedHistory, query: AccountRowsQuery): Uint32Array[] {
   const start = startAtOrAfter(history, query, 0, query.toTimestamp);
   return walkBack(history, query, start).take(query.limit).toArray();
 }
@@ -38,7 +38,7 @@ function newestFirst(history: LinkedHistory, query: AccountTransfersQuery): Uint
  * the previous one, so the walk starts at least `limit` transfers after `fromTimestamp`, and keeps
  * the last ones seen in a ring buffer.
  */
-function oldestFirst(history: LinkedHistory, query: AccountTransfersQuery): Uint32Array[] {
+function oldestFirst(history: LinkedHistory, query: AccountRowsQuery): Uint32Array[] {
   const enough = startAtOrAfter(history, query, query.limit, query.fromTimestamp);
   const last = startAtOrAfter(history, query, 0, query.toTimestamp);
   const ring: Uint32Array[] = [];
@@ -57,7 +57,7 @@ function oldestFirst(history: LinkedHistory, query: AccountTransfersQuery): Uint
  */
 function startAtOrAfter(
   history: LinkedHistory,
-  query: AccountTransfersQuery,
+  query: AccountRowsQuery,
   rows: number,
   timestamp: bigint,
 ): bigint {
@@ -68,7 +68,7 @@ function startAtOrAfter(
 
 function* walkBack(
   history: LinkedHistory,
-  query: AccountTransfersQuery,
+  query: AccountRowsQuery,
   start: bigint,
 ): Generator<Uint32Array> {
   let timestamp = start;

@@ -32,7 +32,8 @@ function newBooks() {
   });
   const maker = new WriteBatchMaker(UNIT, { seed: 4, randomIds: true });
   writer.commit(maker.next({ accounts: ACCOUNTS }));
-  const commit = (transfers: number): void => writer.commit(maker.next({ transfers, burnt: 1 }));
+  const commit = (transfers: number): void =>
+    writer.commit(maker.next({ transfers, failedIds: 1 }));
   return { file, reader, database, commit };
 }
 

@@ -9,7 +9,7 @@ import { keyAfter, type RunKey } from './entries.ts';
  * A sorted run of an LSM index, whose keys are an indexed value and a timestamp. Runs are listed
  * oldest first, and a value's entries are in time order across them.
  */
-export interface Run {
+export interface SortedRun {
   readonly number: number;
   count: number;
   /** The run's smallest key. Empty while it has no entries. */
@@ -27,7 +27,7 @@ export interface Run {
    * The runs being compacted into this run, which still hold the entries after `last`. Empty once
    * the compaction is done.
    */
-  inputs: Run[];
+  inputs: SortedRun[];
   /**
    * Number of the cluster-wide snapshot up to which archived entries are filtered out of this run.
    * Undefined unless archiving created the run.
@@ -44,7 +44,7 @@ export interface Run {
 export interface RunList {
   /** The next unused number for a run or a block. Numbers are never reused. */
   nextNumber: number;
-  readonly runs: Record<string, Run[]>;
+  readonly runs: Record<string, SortedRun[]>;
 }
 
 /**
@@ -52,7 +52,7 @@ export interface RunList {
  * been compacted into another run.
  */
 export interface RunSpan {
-  readonly run: Run;
+  readonly run: SortedRun;
   readonly start: Uint32Array;
   readonly last: Uint32Array;
 }
@@ -79,18 +79,18 @@ export function writeList(database: Database, list: RunList, transferCount: numb
  * Returns the live key ranges of these runs and of their compaction inputs, which together contain
  * every entry once. For any one value, they are in time order.
  */
-export function spansOf(runs: readonly Run[]): RunSpan[] {
+export function spansOf(runs: readonly SortedRun[]): RunSpan[] {
   return runs.flatMap((run) => [
     ...(run.count > 0 ? [spanOf(run, run.first)] : []),
     ...inputSpans(run),
   ]);
 }
 
-export function inputSpans({ inputs, last: runLast, through }: Run): RunSpan[] {
+export function inputSpans({ inputs, last: runLast, through }: SortedRun): RunSpan[] {
   const last = through ?? runLast;
   return inputs.map((input) => spanOf(input, last.length === 0 ? input.first : keyAfter(last)));
 }
 
-function spanOf(run: Run, start: RunKey): RunSpan {
+function spanOf(run: SortedRun, start: RunKey): RunSpan {
   return { run, start: Uint32Array.from(start), last: Uint32Array.from(run.last) };
 }

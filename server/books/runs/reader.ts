@@ -3,7 +3,7 @@ import { tableOf, tablesOf } from '../file/checksums/tables.ts';
 import { BLOCK_ENTRIES, type RunBlock } from './block.ts';
 import { compare, INDEXES, keyAfter, type LsmIndex, type RunKey, timestampOf } from './entries.ts';
 import { type RunSpan, readList, spansOf } from './list.ts';
-import { type Fence, hashOf } from './segment.ts';
+import { bloomHash, type FencePointer } from './segment.ts';
 import { SegmentCache } from './segment-cache.ts';
 import { RunStore } from './store.ts';
 
@@ -32,7 +32,7 @@ export interface RunSearch {
 /**
  * Builds an index key from a value (most significant word first) and a timestamp of at most 2^63.
  */
-export function keyOf(value: RunKey, timestamp: bigint): Uint32Array {
+export function runKey(value: RunKey, timestamp: bigint): Uint32Array {
   const key = new Uint32Array(value.length + 2);
   for (let word = 0; word < value.length; word++) key[word] = value[word]!;
   key[value.length] = Number(timestamp >> 32n);
@@ -84,7 +84,7 @@ export class RunReader {
     const { low, high, limit, reversed } = search;
     const { keyWords, valueWords } = index;
     const spans = this.spans(index);
-    const hash = hashOf(index, low, 0);
+    const hash = bloomHash(index, low, 0);
     const found: Uint32Array[] = [];
     this.#skip = search.skip ?? 0;
     for (let i = 0; i < spans.length && found.length < limit; i++) {
@@ -121,7 +121,7 @@ export class RunReader {
     const next = (key: Uint32Array): Uint32Array => {
       const timestamp = timestampOf(index, key, 0);
       if (timestamp >= since && timestamp < until) return keyAfter(key);
-      return keyOf(key.subarray(0, index.valueWords), timestamp < since ? since : TIME_END);
+      return runKey(key.subarray(0, index.valueWords), timestamp < since ? since : TIME_END);
     };
     const slice = this.#store.slice(index, spans, Math.ceil(count / BLOCK_ENTRIES), next);
     if (!slice) return new Uint32Array(0);
@@ -168,7 +168,7 @@ export class RunReader {
     }
   }
 
-  #block(index: LsmIndex, fence: Fence): RunBlock {
+  #block(index: LsmIndex, fence: FencePointer): RunBlock {
     const { blockId } = fence;
     if (this.#lastBlock?.blockId !== blockId) {
       this.#lastBlock = { blockId, block: this.#store.block(index, fence) };

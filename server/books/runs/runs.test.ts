@@ -5,8 +5,8 @@ import { createSchema, readMeta, writeMeta } from '../file/schema.ts';
 import { bless } from '../testing/bless.ts';
 import { BLOCK_ENTRIES } from './block.ts';
 import { compare, IDS, keyAfter, type LsmIndex, USER_DATA } from './entries.ts';
-import { type Run, readList } from './list.ts';
-import { keyOf, RunReader } from './reader.ts';
+import { readList, type SortedRun } from './list.ts';
+import { RunReader, runKey } from './reader.ts';
 import { SegmentCache } from './segment-cache.ts';
 import { WRITE_SIZES } from './sizes.ts';
 import { sortEntries } from './sort.ts';
@@ -75,7 +75,7 @@ test.each<[string, (n: number) => number[]]>([
       const [high, low] = all[scatter(i + all.length) % all.length]!;
       const value = [high!, i === 0 ? (low! ^ 0x40_0000) >>> 0 : low!];
       const [from, to] = i % 3 === 2 ? [9n << 32n, (13n << 32n) + 5n] : [0n, LAST];
-      const range = { low: keyOf(value, from), high: keyOf(value, to) };
+      const range = { low: runKey(value, from), high: runKey(value, to) };
       const [skip, limit, reversed] = [i === 4 ? 700 : 0, i > 9 ? 9_999 : 2, i % 2 === 1];
       const own = all.filter(
         (entry) =>
@@ -144,11 +144,11 @@ test('a full segment cache evicts segments of large runs for those of small ones
   const { database, add, runs } = indexOf(INDEX, (n) => [scatter(n), n]);
   add(10_000);
   add(3_000);
-  const [large, small] = runs() as [Run, Run];
+  const [large, small] = runs() as [SortedRun, SortedRun];
   const store = new RunStore(database);
   const cache = new SegmentCache(store, 9_000);
   const read = vi.spyOn(store, 'segment');
-  const readsOf = (run: Run): number => {
+  const readsOf = (run: SortedRun): number => {
     read.mockClear();
     for (let key: Uint32Array = new Uint32Array(4); compare(key, 0, run.last, 0, 4) <= 0; ) {
       key = keyAfter(cache.segment(INDEX, run, key).last);
@@ -211,7 +211,7 @@ test.each([
   bless(database.exec(damage));
   const errors = new Set<string>();
   for (const entry of all.filter((_, n) => n % 23 === 0)) {
-    const [low, high] = [keyOf(entry.slice(0, 4), 0n), keyOf(entry.slice(0, 4), LAST)];
+    const [low, high] = [runKey(entry.slice(0, 4), 0n), runKey(entry.slice(0, 4), LAST)];
     try {
       const search = { low, high, limit: 1, reversed: false };
       if (reader.reading(() => reader.find(IDS, search)).length === 0) errors.add('not found');

@@ -1,5 +1,5 @@
 import { compare, type LsmIndex, type RunKey } from './entries.ts';
-import type { Run } from './list.ts';
+import type { SortedRun } from './list.ts';
 import type { Segment } from './segment.ts';
 import type { RunStore } from './store.ts';
 
@@ -8,7 +8,7 @@ import type { RunStore } from './store.ts';
  * `tops` has the first word of each segment's last key, to speed up the binary search.
  */
 interface CachedRun {
-  run: Run;
+  run: SortedRun;
   readonly segments: Segment[];
   readonly tops: number[];
 }
@@ -33,7 +33,7 @@ export class SegmentCache {
    * Returns the segment (group of fence pointers) that leads to the LSM run's first entry at or
    * after `key`, from the cache if possible. `key` must not be beyond the run's last key.
    */
-  segment(index: LsmIndex, run: Run, key: Uint32Array): Segment {
+  segment(index: LsmIndex, run: SortedRun, key: Uint32Array): Segment {
     const cached = this.#runs.get(run.number) ?? this.#add(run);
     const at = reaching(index, cached, key);
     if (cached.segments[at]?.covers(key)) return cached.segments[at];
@@ -46,7 +46,7 @@ export class SegmentCache {
   }
 
   /** Evicts the segments of all runs except `runs`. */
-  keepOnly(runs: readonly Run[]): void {
+  keepOnly(runs: readonly SortedRun[]): void {
     const current = new Map(runs.map((run) => [run.number, run]));
     for (const [number, cached] of this.#runs) {
       const run = current.get(number);
@@ -58,13 +58,13 @@ export class SegmentCache {
     }
   }
 
-  #add(run: Run): CachedRun {
+  #add(run: SortedRun): CachedRun {
     const cached = { run, segments: [], tops: [] };
     this.#runs.set(run.number, cached);
     return cached;
   }
 
-  #dropLargerThan(run: Run): boolean {
+  #dropLargerThan(run: SortedRun): boolean {
     let largest: CachedRun | null = null;
     for (const cached of this.#runs.values()) {
       const than = largest?.run.count ?? 2 * run.count;

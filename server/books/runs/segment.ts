@@ -22,7 +22,7 @@ export function fenceWords({ keyWords }: LsmIndex): number {
   return 2 * keyWords + 3 + FILTER_WORDS;
 }
 
-export function fenceOf(index: LsmIndex, entries: Uint32Array, blockId: number): Fence {
+export function fenceOf(index: LsmIndex, entries: Uint32Array, blockId: number): FencePointer {
   const { keyWords, entryWords } = index;
   const words = new Uint32Array(fenceWords(index));
   for (let i = 0; i < keyWords; i++) {
@@ -34,19 +34,19 @@ export function fenceOf(index: LsmIndex, entries: Uint32Array, blockId: number):
   words[2 * keyWords + 2] = entries.length / entryWords;
   const filter = 2 * keyWords + 3;
   for (let at = 0; at < entries.length; at += entryWords) {
-    let hash = hashOf(index, entries, at);
+    let hash = bloomHash(index, entries, at);
     for (let i = 0; i < FILTER_PROBES; i++, hash = Math.imul(hash, PROBE_FACTOR)) {
       words[filter + (hash >>> 27)]! |= 1 << (hash >>> 22);
     }
   }
-  return new Fence(index, words, 0);
+  return new FencePointer(index, words, 0);
 }
 
 /**
  * Hashes the indexed value of the entry at `at` for the Bloom filters. Stored filters depend on it,
  * so it must never change.
  */
-export function hashOf({ valueWords }: LsmIndex, entries: Uint32Array, at: number): number {
+export function bloomHash({ valueWords }: LsmIndex, entries: Uint32Array, at: number): number {
   let hash = 0;
   for (let i = 0; i < valueWords; i++) {
     hash = Math.imul(hash ^ entries[at + i]!, 0x85eb_ca6b);
@@ -58,7 +58,7 @@ export function hashOf({ valueWords }: LsmIndex, entries: Uint32Array, at: numbe
 /**
  * A fence pointer: the key range, number, entry count and Bloom filter of one block of an LSM run.
  */
-export class Fence {
+export class FencePointer {
   readonly words: Uint32Array;
   /** Offset in `words` of the block's last key, which is also where the fence starts. */
   readonly lastAt: number;
@@ -108,7 +108,7 @@ export function packSegment(
   index: LsmIndex,
   run: number,
   before: RunKey,
-  fences: readonly Fence[],
+  fences: readonly FencePointer[],
 ): Uint32Array {
   const each = fenceWords(index);
   const words = new Uint32Array(index.keyWords + fences.length * each + 1);
@@ -150,9 +150,9 @@ export class Segment {
     return compare(words, 0, key, 0, keyWords) < 0 || this.before.every((word) => word === 0);
   }
 
-  fence(block: number): Fence {
+  fence(block: number): FencePointer {
     const index = this.#index;
-    return new Fence(index, this.words, index.keyWords + block * fenceWords(index));
+    return new FencePointer(index, this.words, index.keyWords + block * fenceWords(index));
   }
 
   /**

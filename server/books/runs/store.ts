@@ -5,8 +5,8 @@ import type { CheckedTable } from '../file/checksums/table.ts';
 import { tableOf } from '../file/checksums/tables.ts';
 import { fitsCrc, RunBlock } from './block.ts';
 import { compare, keyAfter, type LsmIndex, type RunKey } from './entries.ts';
-import type { Run, RunSpan } from './list.ts';
-import { type Fence, Segment } from './segment.ts';
+import type { RunSpan, SortedRun } from './list.ts';
+import { type FencePointer, Segment } from './segment.ts';
 import { sortEntries } from './sort.ts';
 
 /**
@@ -25,7 +25,7 @@ export interface RunSlice {
 
 /** A reference to a block of an LSM run. Only its entries with keys from `start` on count. */
 export interface BlockRef {
-  readonly fence: Fence;
+  readonly fence: FencePointer;
   readonly start: Uint32Array;
 }
 
@@ -51,7 +51,7 @@ export class RunStore {
    * Reads the segment (group of fence pointers) that leads to the LSM run's first entry at or after
    * `key`. `key` must not be beyond the run's last key.
    */
-  segment(index: LsmIndex, { number }: Run, key: RunKey): Segment {
+  segment(index: LsmIndex, { number }: SortedRun, key: RunKey): Segment {
     const [row] = this.#segments.rows({ start: [number, keyBytes(key)], limit: 1 });
     const bytes = Number(row?.[0]) === number ? row![2] : undefined;
     const isIntact = bytes instanceof Buffer && fitsCrc(bytes, number);
@@ -62,7 +62,7 @@ export class RunStore {
     throw new BooksCorruption(this.#file, 'run_segment', `${name} ${fault}`);
   }
 
-  block(index: LsmIndex, { blockId, count }: Fence): RunBlock {
+  block(index: LsmIndex, { blockId, count }: FencePointer): RunBlock {
     const bytes = this.#blocks.get(blockId)?.[1];
     if (bytes instanceof Buffer && fitsCrc(bytes, blockId))
       return new RunBlock(index, bytes, count);
@@ -91,7 +91,7 @@ export class RunStore {
     let segment: Segment | null = null;
     for (let key = start; compare(key, 0, last, 0, index.keyWords) <= 0; ) {
       if (!segment?.covers(key)) segment = this.segment(index, run, key);
-      const fence: Fence = segment.fence(segment.reaching(key));
+      const fence: FencePointer = segment.fence(segment.reaching(key));
       yield { fence, start };
       key = next(fence.last);
     }

@@ -8,8 +8,8 @@ import { chunks, slice } from '../file/columns.ts';
 import { partitionPoint } from '../file/search.ts';
 import { BLOCK_ENTRIES, packBlock, type RunBlock } from './block.ts';
 import { compare, HISTORY, IDS, type LsmIndex } from './entries.ts';
-import { inputSpans, type Run, type RunList, readList, spansOf, writeList } from './list.ts';
-import { type Fence, fenceOf, hashOf, packSegment, type Segment } from './segment.ts';
+import { inputSpans, type RunList, readList, type SortedRun, spansOf, writeList } from './list.ts';
+import { bloomHash, type FencePointer, fenceOf, packSegment, type Segment } from './segment.ts';
 import { WRITE_SIZES, type WriteSizes } from './sizes.ts';
 import { sortEntries } from './sort.ts';
 import { type BlockRef, keyBytes, type RunSlice, RunStore } from './store.ts';
@@ -98,7 +98,7 @@ export class RunWriter {
     stays: (entries: Uint32Array, at: number) => boolean,
   ): boolean {
     const runs = this.#list.runs[index.name] ?? [];
-    const isDue = ({ since, pruned, inputs }: Run): boolean =>
+    const isDue = ({ since, pruned, inputs }: SortedRun): boolean =>
       since <= Number(row >> 32n) && (pruned !== epoch || inputs.length > 0);
     const at = runs.findIndex(isDue);
     if (at < 0) return false;
@@ -115,7 +115,7 @@ export class RunWriter {
 
   #pruneSlice(
     index: LsmIndex,
-    run: Run,
+    run: SortedRun,
     stays: (entries: Uint32Array, at: number) => boolean,
   ): void {
     const blocks = this.#sizes.sliceBlocksMin;
@@ -156,7 +156,7 @@ export class RunWriter {
         at = Math.max(at, seek(index, sorted, fence.words, fence.firstAt, uniqueWords));
         for (let left = BLOCK_ENTRIES; at < sorted.length && left > 0; at += entryWords, left--) {
           if (compare(sorted, at, fence.words, fence.lastAt, uniqueWords) > 0) break;
-          if (!fence.mayHave(hashOf(index, sorted, at))) continue;
+          if (!fence.mayHave(bloomHash(index, sorted, at))) continue;
           block ??= this.#store.block(index, fence);
           key.set(sorted.subarray(at, at + uniqueWords));
           const entry = block.countBelow(key, false);
@@ -171,12 +171,12 @@ export class RunWriter {
     writeList(this.#database, this.#list, transferCount);
   }
 
-  #runsOf({ name }: LsmIndex): Run[] {
+  #runsOf({ name }: LsmIndex): SortedRun[] {
     this.#list.runs[name] ??= [];
     return this.#list.runs[name];
   }
 
-  #newRun(since: number, until: number, inputs: Run[]): Run {
+  #newRun(since: number, until: number, inputs: SortedRun[]): SortedRun {
     return { number: this.#list.nextNumber++, count: 0, first: [], last: [], since, until, inputs };
   }
 
@@ -185,7 +185,7 @@ export class RunWriter {
    * neighbours keeps runs in time order. A run counts as at least the level of those after it, so
    * that no small run is stranded between larger ones.
    */
-  #beginMerges(runs: Run[]): void {
+  #beginMerges(runs: SortedRun[]): void {
     for (let at = runs.length - 1, level = 0, count = 0; at >= 0; at--) {
       if (runs[at]!.number < this.#pinnedBelow) return;
       const runLevel = levelOf(runs[at]!, this.#sizes);
@@ -204,7 +204,7 @@ export class RunWriter {
    * Does one step of a compaction: moves about `blocks` blocks of entries from the run's inputs
    * into the run.
    */
-  #merge(index: LsmIndex, run: Run, blocks: number): void {
+  #merge(index: LsmIndex, run: SortedRun, blocks: number): void {
     const next = this.#store.slice(index, inputSpans(run), blocks)!;
     const { kept, entries } = this.#take(index, next);
     // Delete first, so that the new blocks reuse the freed pages and each page is written once.
@@ -214,7 +214,7 @@ export class RunWriter {
       .map(({ fence }) => fence.blockId);
     for (const place of blockIds.sort((a, b) => a - b)) this.#drop(place);
     for (const input of run.inputs) this.#dropSegments(input, next.last);
-    const fences: Fence[] = [];
+    const fences: FencePointer[] = [];
     let from = 0;
     for (const { fence } of kept) {
       const end = seek(index, entries, fence.words, fence.firstAt, index.keyWords);
@@ -228,7 +228,7 @@ export class RunWriter {
     if (next.isLast) run.inputs = [];
   }
 
-  #dropSegments({ number }: Run, last: Uint32Array): void {
+  #dropSegments({ number }: SortedRun, last: Uint32Array): void {
     this.#segments.delete([number, keyBytes([0])], [number, keyBytes(last)]);
   }
 
@@ -274,7 +274,7 @@ export class RunWriter {
     }
   }
 
-  #writeBlocks(index: LsmIndex, entries: Uint32Array): Fence[] {
+  #writeBlocks(index: LsmIndex, entries: Uint32Array): FencePointer[] {
     const { entryWords } = index;
     for (let at = entryWords; at < entries.length; at += entryWords) {
       if (isSame(index, entries, at - entryWords, entries, at)) duplicate(index);
@@ -289,7 +289,7 @@ export class RunWriter {
   }
 
   /** Appends stored blocks to a run, by writing segments with their fence pointers. */
-  #extend(index: LsmIndex, run: Run, fences: readonly Fence[]): void {
+  #extend(index: LsmIndex, run: SortedRun, fences: readonly FencePointer[]): void {
     const { keyWords } = index;
     let last: Uint32Array = Uint32Array.from(run.last);
     for (const [from, count] of chunks(fences.length, this.#sizes.segmentBlocks)) {
@@ -313,7 +313,11 @@ export function duplicate({ name }: LsmIndex): never {
   throw new Error(`an entry of ${name} is in the books already`);
 }
 
-function widenTimes({ valueWords, entryWords }: LsmIndex, run: Run, entries: Uint32Array): void {
+function widenTimes(
+  { valueWords, entryWords }: LsmIndex,
+  run: SortedRun,
+  entries: Uint32Array,
+): void {
   let { since, until } = run;
   for (let at = valueWords; at < entries.length; at += entryWords) {
     if (entries[at]! < since) since = entries[at]!;
@@ -339,7 +343,10 @@ function isSame(
   return true;
 }
 
-function levelOf({ count, inputs }: Run, { levelEntriesMin, mergedRuns }: WriteSizes): number {
+function levelOf(
+  { count, inputs }: SortedRun,
+  { levelEntriesMin, mergedRuns }: WriteSizes,
+): number {
   let size = inputs.length > 0 ? Math.max(...inputs.map((input) => input.count)) : count;
   let level = 0;
   for (; size >= levelEntriesMin * mergedRuns; size /= mergedRuns) level += 1;

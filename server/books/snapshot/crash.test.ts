@@ -40,7 +40,7 @@ function fill(books: SqliteBooks): Promise<void> {
   const batch = new WriteBatchMaker(UNIT, { randomIds: true }).next({
     accounts: 200,
     transfers: TRANSFERS,
-    burnt: 20,
+    failedIds: 20,
   });
   return new Promise((resolve, reject) => {
     books.commit(batch, (error) => (error === null ? resolve() : reject(error)));

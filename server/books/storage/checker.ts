@@ -21,7 +21,7 @@ const DUTY_MIN = 0.05;
 const BYTES_PER_MS = 25_000;
 const PAUSE_MS_MAX = 5_000;
 
-export interface CheckerOptions {
+export interface BooksCheckerOptions {
   /** Returns the SQLite databases of all units that the server currently holds. */
   readonly books: () => readonly SqliteBooks[];
   /**
@@ -37,14 +37,14 @@ export interface CheckerOptions {
  * corruption.
  */
 export class BooksChecker {
-  readonly #options: CheckerOptions;
+  readonly #options: BooksCheckerOptions;
   readonly #pollMs: number;
   readonly #failedMs = new WeakMap<SqliteBooks, number>();
   readonly #closing = new AbortController();
   readonly #timer: NodeJS.Timeout;
   #work: Promise<void> | null = null;
 
-  constructor(options: CheckerOptions) {
+  constructor(options: BooksCheckerOptions) {
     this.#options = options;
     this.#pollMs = Math.min(POLL_MS_MAX, options.periodMs / 4);
     this.#timer = setInterval(() => {

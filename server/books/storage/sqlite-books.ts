@@ -16,7 +16,7 @@ import type {
 import { dropOtherGenerations, nextGeneration } from '../file/generation.ts';
 import { type LastCheck, readLastCheck } from '../file/last-check.ts';
 import type { PageUsage } from '../file/pages.ts';
-import { BooksReads } from '../read/books-reads.ts';
+import { SqlReads } from '../read/books-reads.ts';
 import { BooksReader } from '../read/reader.ts';
 import { SqliteBuild } from '../snapshot/build.ts';
 import { type ReadTask, SqliteCursor } from '../snapshot/thread.ts';
@@ -52,7 +52,7 @@ export interface UnitStorage {
  * A unit's durable state (books) in SQLite. Writes go to the storage thread, and reads run
  * synchronously in the calling thread, over a read-only connection.
  */
-export class SqliteBooks extends BooksReads implements Books {
+export class SqliteBooks extends SqlReads implements Books {
   readonly unit: number;
   readonly file: string;
   /**

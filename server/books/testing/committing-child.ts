@@ -17,7 +17,7 @@ export function nextWriteBatch(
   maker: WriteBatchMaker,
   index: number,
 ): ReturnType<WriteBatchMaker['next']> {
-  return maker.next({ accounts: index === 1 ? 200 : 10, transfers: TRANSFERS, burnt: 20 });
+  return maker.next({ accounts: index === 1 ? 200 : 10, transfers: TRANSFERS, failedIds: 20 });
 }
 
 /** Kills the process when a slice of each merge is written, but not committed. */

@@ -12,8 +12,8 @@ import { isTransfer, rowKindOf } from '../../core/books/row.ts';
 import { TIMESTAMP_MAX } from '../../core/reads/source.ts';
 import { concat, u64At } from '../../core/words.ts';
 import type { CheckedFile } from '../file/checked-file.ts';
-import { keyOf } from '../file/columns.ts';
-import type { Meta } from '../file/schema.ts';
+import { idBlob } from '../file/columns.ts';
+import type { BooksMeta } from '../file/schema.ts';
 import { stripCrc } from '../file/with-crc.ts';
 import { StoredRows } from '../read/stored-rows.ts';
 import {
@@ -38,7 +38,11 @@ const SCANNED_ROWS = 65_536;
 
 type Entry = [value: Buffer, timestamp: bigint];
 
-export function* moveIndexes(file: CheckedFile, meta: Meta, target: TargetSchema): UpgradeSteps {
+export function* moveIndexes(
+  file: CheckedFile,
+  meta: BooksMeta,
+  target: TargetSchema,
+): UpgradeSteps {
   const runs = new RunWriter(file.database);
   yield* moveIds(file, runs);
   yield* moveIdRuns(file, runs);
@@ -76,7 +80,7 @@ function moveIdRuns(file: CheckedFile, runs: RunWriter): UpgradeSteps {
     const bytes = stored.subarray(0, -WORD_BYTES);
     const isWhole = bytes.length > 0 && bytes.length % (IDS.entryWords * WORD_BYTES) === 0;
     const entries = isWhole && crc32(bytes) === wordsOf(stored).at(-1) ? wordsOf(bytes) : null;
-    if (entries === null || !keyOf(entries, entries.length - IDS.entryWords).equals(lastId)) {
+    if (entries === null || !idBlob(entries, entries.length - IDS.entryWords).equals(lastId)) {
       throw file.corrupt(table, `the run up to id ${lastId.toString('hex')} fails its CRC-32`);
     }
     for (let at = 0; at < entries.length; at += IDS.entryWords) swapOrder(entries, at);
@@ -131,7 +135,7 @@ function moveHistory(file: CheckedFile, runs: RunWriter): UpgradeSteps {
 function* moveUserData(
   file: CheckedFile,
   runs: RunWriter,
-  meta: Meta,
+  meta: BooksMeta,
   target: TargetSchema,
 ): UpgradeSteps {
   const { database } = file;
@@ -174,7 +178,11 @@ function* moveUserData(
  * Lists, in the scratch table far_side, the user data index entries that a conversion must drop:
  * those for the credit sides of cross-unit transfers booked up to the time `last`.
  */
-function* listCreditSides(file: CheckedFile, { transferCount }: Meta, last: bigint): UpgradeSteps {
+function* listCreditSides(
+  file: CheckedFile,
+  { transferCount }: BooksMeta,
+  last: bigint,
+): UpgradeSteps {
   const stored = new StoredRows(file);
   const insert = file.database.prepare('INSERT INTO far_side VALUES (?, ?, ?)');
   for (let from = 0n, done = 0; ; ) {

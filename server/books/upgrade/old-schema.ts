@@ -1,7 +1,7 @@
 import { crc32 } from 'node:zlib';
 import type { Database } from 'better-sqlite3';
 import { BooksCorruption } from '../file/checksums/corruption-error.ts';
-import { FORMAT_VERSION, type Meta, readMeta } from '../file/schema.ts';
+import { type BooksMeta, FORMAT_VERSION, readMeta } from '../file/schema.ts';
 import { objectsOf, withEmptyBooks } from '../file/schema-objects.ts';
 import { OLD_TABLES } from './old-tables.ts';
 import type { TargetSchema } from './steps.ts';
@@ -23,7 +23,7 @@ const SCHEMA_CRCS: ReadonlyMap<number, number> = new Map([
 /**
  * Reads the row of the table `meta` from a file of the current format or any supported earlier one.
  */
-export function readAnyMeta(database: Database): Meta {
+export function readAnyMeta(database: Database): BooksMeta {
   return readMeta(database, [...SCHEMA_CRCS.keys(), FORMAT_VERSION]);
 }
 

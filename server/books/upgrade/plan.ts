@@ -4,7 +4,7 @@ import { EvenkeelError } from '../../core/error.ts';
 import { BooksCorruption } from '../file/checksums/corruption-error.ts';
 import { openingError } from '../file/connection.ts';
 import { pagesOf } from '../file/pages.ts';
-import { hasSchema, type Meta } from '../file/schema.ts';
+import { type BooksMeta, hasSchema } from '../file/schema.ts';
 import { needsConversion, oldTables } from './convert.ts';
 import { checkOldSchema, readAnyMeta } from './old-schema.ts';
 
@@ -25,7 +25,7 @@ const TABLE_BYTES = `SELECT pgsize FROM dbstat WHERE name = ? AND aggregate = TR
 
 export interface ConversionPlan {
   /** The files that need a format conversion, each with its `meta` row. */
-  readonly books: readonly { readonly file: string; readonly meta: Meta }[];
+  readonly books: readonly { readonly file: string; readonly meta: BooksMeta }[];
   readonly seconds: number;
   readonly neededBytes: number;
   readonly freeBytes: number;
@@ -80,7 +80,7 @@ export function assertFreeSpace(plan: ConversionPlan, remedy: string): void {
 function measure(
   file: string,
   open: (file: string) => Database,
-): { file: string; meta: Meta; seconds: number; growth: number }[] {
+): { file: string; meta: BooksMeta; seconds: number; growth: number }[] {
   let database: Database | undefined;
   try {
     database = open(file);

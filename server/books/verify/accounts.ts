@@ -12,7 +12,7 @@ import { equal, toBigInt } from '../../../ledger/u128.ts';
 import { u64At } from '../../core/words.ts';
 import { u64Of } from '../file/columns.ts';
 import { differ } from './difference.ts';
-import { firstUnequal, idText } from './words.ts';
+import { firstUnequal, idHex } from './words.ts';
 
 /**
  * Size in words of the state that verification computes for each account from its transfer rows.
@@ -76,7 +76,7 @@ export class VerifiedAccounts {
     const state = handle * STATE_WORDS;
     const cell = this.#cellOf(rows, at);
     if (this.#cells[cell] !== 0) {
-      differ(TABLE, `row ${handle + 1} id`, 'an id of its own', idText(rows, at));
+      differ(TABLE, `row ${handle + 1} id`, 'an id of its own', idHex(rows, at));
     }
     this.#cells[cell] = handle + 1;
     this.#states.set(rows.subarray(at, at + 4), state + Word.id);
@@ -110,7 +110,7 @@ export class VerifiedAccounts {
   }
 
   name(handle: AccountHandle): string {
-    return `row ${handle + 1} (account ${idText(this.#states, handle * STATE_WORDS)})`;
+    return `row ${handle + 1} (account ${idHex(this.#states, handle * STATE_WORDS)})`;
   }
 
   /**

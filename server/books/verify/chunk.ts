@@ -106,6 +106,6 @@ export function offsetsOf(
   return offsets;
 }
 
-export function recordOf(rows: Uint32Array, at: number): Uint32Array {
+export function recordAt(rows: Uint32Array, at: number): Uint32Array {
   return rows.subarray(at, at + RECORD_WORDS);
 }

@@ -18,7 +18,7 @@ import { u64At } from '../../core/words.ts';
 import type { CheckedFile } from '../file/checked-file.ts';
 import { unpackDeltas } from '../file/delta-block.ts';
 import { RowReader } from '../read/row-reader.ts';
-import { checkedAfter, recordOf, rowName } from './chunk.ts';
+import { checkedAfter, recordAt, rowName } from './chunk.ts';
 import { differ, mustEqual } from './difference.ts';
 import { firstUnequal } from './words.ts';
 
@@ -84,7 +84,7 @@ export class CrossingCheck {
     }
     if (rowKind === RowKind.reservation) {
       const timestamp = u64At(rows, at + TransferRowWord.rowTimestamp);
-      this.#open.set(timestamp, { farUnit: otherUnit, record: recordOf(rows, at).slice() });
+      this.#open.set(timestamp, { farUnit: otherUnit, record: recordAt(rows, at).slice() });
     }
     if (hadReservation(rows, at) || rowKind === RowKind.release) this.#settle(rows, at, otherUnit);
   }

@@ -39,8 +39,8 @@ function write(spoil: (batch: WriteBatch) => void): void {
   prepareFile(file, UNIT, 'c');
   const writer = new BooksWriter(file, UNIT);
   const maker = new WriteBatchMaker(UNIT, { seed: 3 });
-  writer.commit(maker.next({ accounts: 9, transfers: 500, burnt: 2 }));
-  const second = maker.next({ transfers: 500, burnt: 2 });
+  writer.commit(maker.next({ accounts: 9, transfers: 500, failedIds: 2 }));
+  const second = maker.next({ transfers: 500, failedIds: 2 });
   spoil(second);
   writer.commit(second);
   writer.close();

@@ -1,5 +1,5 @@
 /** The first inconsistency that verification found in a unit's SQLite file. */
-export interface Difference {
+export interface BooksMismatch {
   /** Name of the affected table, or 'file' for a fault of the file itself. */
   readonly table: string;
   /**
@@ -12,9 +12,9 @@ export interface Difference {
 
 export class DifferenceError extends Error {
   override readonly name = 'DifferenceError';
-  readonly difference: Difference;
+  readonly difference: BooksMismatch;
 
-  constructor(difference: Difference) {
+  constructor(difference: BooksMismatch) {
     super(`${difference.table}: ${difference.row}`);
     this.difference = difference;
   }

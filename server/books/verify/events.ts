@@ -9,7 +9,7 @@ import type { BooksBase } from '../../core/books/base.ts';
 import { addSums, burntSum, eventsSum } from '../../core/books/sum.ts';
 import { u64At } from '../../core/words.ts';
 import type { CheckedFile } from '../file/checked-file.ts';
-import type { Meta } from '../file/schema.ts';
+import type { BooksMeta } from '../file/schema.ts';
 import { eventChunks } from '../read/events.ts';
 import type { VerifiedAccounts } from './accounts.ts';
 import { differ, mustEqual } from './difference.ts';
@@ -25,7 +25,7 @@ const FAILED_ID_WORDS = FailedIdRowWord.timestamp + 4;
  */
 export function checkEvents(
   file: CheckedFile,
-  meta: Meta,
+  meta: BooksMeta,
   base: BooksBase | null,
   accounts: VerifiedAccounts,
 ): number {

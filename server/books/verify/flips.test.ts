@@ -24,7 +24,7 @@ beforeAll(() => {
   prepareFile(file, UNIT, 'c');
   const writer = new BooksWriter(file, UNIT);
   const maker = new WriteBatchMaker(UNIT, { seed: 6 });
-  writer.commit(maker.next({ accounts: 6, transfers: 40, burnt: 2 }));
+  writer.commit(maker.next({ accounts: 6, transfers: 40, failedIds: 2 }));
   for (const transfers of [30, 8]) writer.commit(maker.next({ transfers }));
   writer.commit(
     maker.next({ notes: [madeNote(1, 7n, 'INV-1', 'rent'), madeNote(2, 8n, '', 'tax')] }),

@@ -16,7 +16,7 @@ import { IDS, putKey } from '../runs/entries.ts';
 import type { RowChunk } from './chunk.ts';
 import { differ, mustEqual } from './difference.ts';
 import type { RunCheck } from './runs.ts';
-import { idText } from './words.ts';
+import { idHex } from './words.ts';
 
 const TABLE = 'transfer_id';
 
@@ -44,7 +44,7 @@ export class IdCheck {
       putKey(IDS, rows, at, TransferWord.id, key, 0);
       if (this.#runs.find(IDS, key) !== undefined) continue;
       const timestamp = u64At(rows, at + TransferRowWord.rowTimestamp);
-      differ(TABLE, `id ${idText(rows, at)}`, `the transfer of row ${timestamp}`, 'no entry');
+      differ(TABLE, `id ${idHex(rows, at)}`, `the transfer of row ${timestamp}`, 'no entry');
     }
   }
 

@@ -6,13 +6,13 @@ import { expect, test } from 'vitest';
 import { RandomWorld } from '../../../ledger/testing/random-world.ts';
 import { booksFile, prepareFile } from '../file/connection.ts';
 import { BooksWriter } from '../write/writer.ts';
-import { type Difference, verifyBooks } from './verify.ts';
+import { type BooksMismatch, verifyBooks } from './verify.ts';
 
 /**
  * Commits the write batches of a random workload's state machine to `file`, and returns the first
  * difference that verification finds, or null.
  */
-function differenceAfter(file: string, worldSeed: number, steps: number[]): Difference | null {
+function differenceAfter(file: string, worldSeed: number, steps: number[]): BooksMismatch | null {
   rmSync(file, { force: true });
   prepareFile(file, 1, 'c');
   const writer = new BooksWriter(file, 1);

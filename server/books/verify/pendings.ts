@@ -18,7 +18,7 @@ import { RowReader } from '../read/row-reader.ts';
 import { StoredRows } from '../read/stored-rows.ts';
 import { checkedAfter, offsetsOf, type RowChunk, rowName } from './chunk.ts';
 import { differ, mustEqual } from './difference.ts';
-import { firstUnequal, idText } from './words.ts';
+import { firstUnequal, idHex } from './words.ts';
 
 const TABLE = 'pending_row';
 const STATES = `SELECT timestamp, state, resolved FROM pending_row
@@ -81,7 +81,7 @@ export class PendingCheck {
       else {
         const key = `${rowName(rows, at)} pending_id`;
         const id = 'the id of a pending transfer';
-        differ('transfer_row', key, id, idText(ids, i * 4));
+        differ('transfer_row', key, id, idHex(ids, i * 4));
       }
     }
   }
@@ -112,13 +112,13 @@ export class PendingCheck {
     if (word < 0) return;
     const side = word < 4 ? TransferWord.debitAccountId : TransferWord.creditAccountId;
     const key = `${name} ${word < 4 ? 'debit' : 'credit'}_account_id`;
-    differ('transfer_row', key, idText(pending, side), idText(rows, at + side));
+    differ('transfer_row', key, idHex(pending, side), idHex(rows, at + side));
   }
 
   #checkExpired(rows: Uint32Array, at: number): void {
     const name = rowName(rows, at);
     const [pending] = this.#rows.lookUp(rows.slice(at, at + 4));
-    const expected = `the record of the pending transfer ${idText(rows, at)}`;
+    const expected = `the record of the pending transfer ${idHex(rows, at)}`;
     if (!(pending instanceof Uint32Array)) differ('transfer_row', name, expected, 'no such row');
     if (!isPendingTransfer(pending) || firstUnequal(rows, at, pending, 0, RECORD_WORDS) >= 0) {
       differ('transfer_row', name, expected, 'another record');

@@ -17,7 +17,7 @@ import { type RowChunk, rowName } from './chunk.ts';
 import type { CrossingCheck } from './crossings.ts';
 import { differ } from './difference.ts';
 import type { HistoryCheck } from './history.ts';
-import { idText } from './words.ts';
+import { idHex } from './words.ts';
 
 /**
  * Replays transfer rows in timestamp order to recompute the balances. It checks each row's links to
@@ -87,7 +87,7 @@ export class BalanceReplay {
     const handle = this.#accounts.find(words, idAt);
     if (handle >= 0) return handle;
     const name = `${rowName(rows, at)} ${side}_account_id`;
-    return differ('transfer_row', name, 'an account of the unit', idText(words, idAt));
+    return differ('transfer_row', name, 'an account of the unit', idHex(words, idAt));
   }
 
   #post(

@@ -2,9 +2,9 @@ import { TIMESTAMP_MAX } from '../../core/reads/source.ts';
 import type { CheckedFile } from '../file/checked-file.ts';
 import { BLOCK_ENTRIES } from '../runs/block.ts';
 import { compare, HISTORY, INDEXES, type LsmIndex, timestampOf } from '../runs/entries.ts';
-import type { Run, RunSpan } from '../runs/list.ts';
+import type { RunSpan, SortedRun } from '../runs/list.ts';
 import { RunReader } from '../runs/reader.ts';
-import { type Fence, hashOf } from '../runs/segment.ts';
+import { bloomHash, type FencePointer } from '../runs/segment.ts';
 import { keyBytes, RunStore } from '../runs/store.ts';
 import { EntrySums } from '../runs/sums.ts';
 import { checkedAfter } from './chunk.ts';
@@ -111,14 +111,14 @@ export class RunCheck {
  */
 function areFound(
   index: LsmIndex,
-  { since, until }: Run,
-  fence: Fence,
+  { since, until }: SortedRun,
+  fence: FencePointer,
   entries: Uint32Array,
 ): boolean {
   const { entryWords, keyWords, valueWords } = index;
   for (let at = 0; at < entries.length; at += entryWords) {
     const time = entries[at + valueWords]!;
-    if (time < since || time > until || !fence.mayHave(hashOf(index, entries, at))) return false;
+    if (time < since || time > until || !fence.mayHave(bloomHash(index, entries, at))) return false;
     if (at > 0 && compare(entries, at - entryWords, entries, at, keyWords) >= 0) return false;
   }
   const lastAt = entries.length - entryWords;

@@ -22,7 +22,7 @@ afterEach(() => rmSync(folder, { recursive: true }));
 const verify = (): ReturnType<typeof verifyBooks> => verifyBooks(file, () => {});
 
 test('intact books verify, whatever they hold', () => {
-  const size = fc.record({ accounts: fc.nat(3), transfers: fc.nat(200), burnt: fc.nat(3) });
+  const size = fc.record({ accounts: fc.nat(3), transfers: fc.nat(200), failedIds: fc.nat(3) });
   const writeBatches = fc.array(size, { maxLength: 4 });
   fc.assert(
     fc.property(fc.nat(), writeBatches, fc.boolean(), (seed, sizes, randomIds) => {

@@ -10,7 +10,7 @@ import { BooksCorruption } from '../file/checksums/corruption-error.ts';
 import { tablesOf } from '../file/checksums/tables.ts';
 import { closing } from '../file/closing.ts';
 import { isLocked, openToRead, PAGE_BYTES } from '../file/connection.ts';
-import { hasSchema, type Meta } from '../file/schema.ts';
+import { type BooksMeta, hasSchema } from '../file/schema.ts';
 import { convertTemporarily, needsConversion, withTempFiles } from '../upgrade/convert.ts';
 import { readAnyMeta } from '../upgrade/old-schema.ts';
 import { compareAccounts, countRows, loadAccounts } from './account-rows.ts';
@@ -18,7 +18,7 @@ import { checkBase } from './base.ts';
 import { BlockingCheck } from './blocking-rows.ts';
 import { rowChunks } from './chunk.ts';
 import { CrossingCheck } from './crossings.ts';
-import { type Difference, DifferenceError, differ, mustEqual } from './difference.ts';
+import { type BooksMismatch, DifferenceError, differ, mustEqual } from './difference.ts';
 import { checkEvents } from './events.ts';
 import { HistoryCheck } from './history.ts';
 import { checkFailedIds, IdCheck } from './ids.ts';
@@ -30,7 +30,7 @@ import { checkSeals } from './seals.ts';
 import { checkSchema, checkStructure } from './structure.ts';
 import { UserDataCheck } from './user-data.ts';
 
-export type { Difference } from './difference.ts';
+export type { BooksMismatch } from './difference.ts';
 
 /**
  * Callback for the current step of a verification and its progress. `total` is 0 if it is unknown.
@@ -50,7 +50,7 @@ export interface VerifyResult {
    */
   readonly rows: number;
   /** The first inconsistency found, or null if the file is intact. */
-  readonly difference: Difference | null;
+  readonly difference: BooksMismatch | null;
 }
 
 const FILE = 'file';
@@ -69,7 +69,7 @@ export function verifyBooks(path: string, onProgress: OnProgress): VerifyResult 
   return closing(opened.database, () => verifyFile(opened, onProgress));
 }
 
-function open(path: string): CheckedFile | Difference {
+function open(path: string): CheckedFile | BooksMismatch {
   try {
     return new CheckedFile(path, { open: (file) => withTempFiles(openToRead(file)) });
   } catch (error) {
@@ -83,7 +83,7 @@ function open(path: string): CheckedFile | Difference {
  */
 export function verifyFile(file: CheckedFile, onProgress: OnProgress): VerifyResult {
   const seen = { ...NOTHING_SEEN };
-  let difference: Difference | null = null;
+  let difference: BooksMismatch | null = null;
   try {
     file.database.pragma(`cache_size = -${CACHE_KIB}`);
     file.database.exec('BEGIN');
@@ -125,7 +125,7 @@ function verify(
  */
 export function* checkContents(
   file: CheckedFile,
-  meta: Meta,
+  meta: BooksMeta,
   onProgress: OnProgress = () => {},
   seen: { accounts: number; rows: number } = { ...NOTHING_SEEN },
 ): Generator<{ done: number; total: number }> {
@@ -195,17 +195,17 @@ function lookUpRows(file: CheckedFile, runs: RunCheck): void {
  * Checks what the CRC-32 of the `meta` row doesn't cover: that it is the only row, and the length
  * of `slots`, the map from hash slots to units.
  */
-function checkMeta(file: CheckedFile, { slots }: Meta): void {
+function checkMeta(file: CheckedFile, { slots }: BooksMeta): void {
   const ids = file.database.prepare('SELECT id FROM meta').pluck().all();
   mustEqual('meta', 'id', '1', ids.join());
   if (slots !== null) mustEqual('meta', 'slots', SLOT_COUNT * 2, slots.byteLength);
 }
 
 /**
- * Converts an error that indicates corruption into a `Difference`. Throws for any other error, such
+ * Converts an error that indicates corruption into a `BooksMismatch`. Throws for any other error, such
  * as a lock.
  */
-function differenceOf(file: string, error: unknown): Difference {
+function differenceOf(file: string, error: unknown): BooksMismatch {
   if (error instanceof DifferenceError) return error.difference;
   const { cause } = error as { cause?: unknown };
   for (const thrown of [error, cause]) {

@@ -1,7 +1,7 @@
 import { toBigInt } from '../../../ledger/u128.ts';
 
 /** Returns the 128-bit id at `at` as 32 hex digits, as the SQL views show it. */
-export function idText(words: Uint32Array, at: number): string {
+export function idHex(words: Uint32Array, at: number): string {
   return toBigInt(words, at).toString(16).padStart(32, '0');
 }
 

@@ -10,7 +10,7 @@ import { filterRows, hasOwnId } from '../../core/books/row.ts';
 import { u64At } from '../../core/words.ts';
 import { indexBlockingRows } from '../file/blocking-rows.ts';
 import { tableOf } from '../file/checksums/tables.ts';
-import { keyOf } from '../file/columns.ts';
+import { idBlob } from '../file/columns.ts';
 import { failedIdCrc } from '../file/with-crc.ts';
 import { HISTORY, historyEntries, IDS, swapOrder, transferEntries } from '../runs/entries.ts';
 import type { WriteSizes } from '../runs/sizes.ts';
@@ -72,7 +72,7 @@ export class BulkIndexes {
     const entries = new Uint32Array((rows.length / FAILED_ID_ROW_WORDS) * IDS.entryWords);
     for (let at = 0, to = 0; at < rows.length; at += FAILED_ID_ROW_WORDS, to += IDS.entryWords) {
       failed.insert(
-        keyOf(rows, at),
+        idBlob(rows, at),
         u64At(rows, at + FailedIdRowWord.timestamp),
         failedIdCrc(rows, at),
       );
@@ -94,7 +94,7 @@ export class BulkIndexes {
     const step = Math.ceil(rows.length / TRANSFER_ROW_WORDS / CHECKED_IDS) * TRANSFER_ROW_WORDS;
     for (let at = 0; at < rows.length; at += step) {
       if (!hasOwnId(rows, at)) continue;
-      if (failed.get(keyOf(rows, at)) !== undefined) duplicate(IDS);
+      if (failed.get(idBlob(rows, at)) !== undefined) duplicate(IDS);
     }
   }
 }

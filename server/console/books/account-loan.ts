@@ -6,7 +6,7 @@ import { readsAllCodes } from '../cluster/bank.ts';
 import type { Markup } from '../parts/html.ts';
 import { useLoaded } from '../parts/loaded.ts';
 import type { Session } from '../parts/session.ts';
-import { bytesOf, numberOf } from '../text/u128.ts';
+import { decodeU128, u128Bytes } from '../text/u128.ts';
 import { borrowerLink, borrowerOf, loanLink, loanNumberOf, principalIdOf } from './borrower-ids.ts';
 
 interface Props {
@@ -24,7 +24,7 @@ export function loanFacts(session: Session, account: Account): [string, Markup][
   const hasLoan =
     account.code !== BorrowerCode.current &&
     account.code !== OverdraftCode.overdraftInterest &&
-    !isDepositId(numberOf(account.id)) &&
+    !isDepositId(decodeU128(account.id)) &&
     readsAllCodes(session.viewer, account.ledger);
   return [
     ['Customer', borrowerLink(account.ledger, borrower)],
@@ -34,7 +34,7 @@ export function loanFacts(session: Session, account: Account): [string, Markup][
 
 function LoanOf({ session, account, borrower }: Props): Markup {
   const { value, error } = useLoaded(async (signal) => {
-    const ids = [bytesOf(principalIdOf(account))];
+    const ids = [u128Bytes(principalIdOf(account))];
     const { accounts } = await session.consoles.call(Ledger.method.lookupAccounts, { ids }, signal);
     const principal = accounts.find(({ ledger }) => ledger === account.ledger);
     return principal === undefined ? 0 : loanNumberOf(principal);

@@ -6,13 +6,13 @@ import {
   Ledger,
 } from '../../../proto/evenkeel/v1/ledger_pb.ts';
 import { limitAccountId } from '../../../proto/statement.ts';
-import { CallError } from '../cluster/console-client.ts';
+import { ApiError } from '../cluster/console-client.ts';
 import { html, type Markup } from '../parts/html.ts';
 import { showLoaded, useLoaded } from '../parts/loaded.ts';
 import type { Session } from '../parts/session.ts';
 import { facts, goTo, heading, problem, section, tiles, timeLabel } from '../parts/widgets.ts';
 import { parseTime } from '../text/time.ts';
-import { bytesOf, idText, numberOf } from '../text/u128.ts';
+import { decodeU128, idText, u128Bytes } from '../text/u128.ts';
 import { loanFacts } from './account-loan.ts';
 import { AccountBlocks } from './blocks.ts';
 import { namedCode } from './codes.ts';
@@ -21,7 +21,7 @@ import { Matches } from './find.ts';
 import { AccountHolds } from './holds.ts';
 import { AccountNames, AmbiguityWarning, couldBeName, idOrNull } from './names.ts';
 import {
-  archivedNote,
+  archivedHint,
   booksHidden,
   flagsText,
   horizonIn,
@@ -59,9 +59,9 @@ export async function readAccount(
   number: bigint,
   signal: AbortSignal,
 ) {
-  const ids = [number, limitAccountId(number)].map(bytesOf);
+  const ids = [number, limitAccountId(number)].map(u128Bytes);
   const found = await consoles.call(Ledger.method.lookupAccounts, { ids }, signal);
-  const accounts = found.accounts.filter((one) => numberOf(one.id) === number);
+  const accounts = found.accounts.filter((one) => decodeU128(one.id) === number);
   const lender = found.accounts.slice(1).find(({ ledger }) => ledger === accounts[0]!.ledger);
   await ledgers.ensureLoaded(accounts, signal);
   const { rows, note } = await readConsistently(consoles, accounts, signal);
@@ -84,7 +84,7 @@ function AccountDetails({ session, id, at, withControlRecords }: Props): Markup 
         : html`<p class="note">${none}</p>`;
     const { account, lender, note, sign } = found;
     const { ledger, code } = account;
-    const accountId = numberOf(account.id);
+    const accountId = decodeU128(account.id);
     const path = `#/account/${idText(accountId)}`;
     return [
       h(AmbiguityWarning, { session, text: id, isShown: (other) => other === accountId }),
@@ -107,7 +107,7 @@ function AccountDetails({ session, id, at, withControlRecords }: Props): Markup 
           ...userDataFacts(account),
         ]),
       ),
-      numberOf(account.debitsPending) + numberOf(account.creditsPending) > 0n &&
+      decodeU128(account.debitsPending) + decodeU128(account.creditsPending) > 0n &&
         h(AccountHolds, { key: `holds ${readMs}`, session, account }),
       section(
         'Balances at a time',
@@ -169,14 +169,14 @@ function PastBalances({ session, account, lender, sign, at }: AccountProps): Mar
       const own = await session.consoles.call(Ledger.method.getAccountBalance, request, signal);
       return { ...own, lent: await lentAt(session, lender, request.timestamp, signal) };
     } catch (error) {
-      if (error instanceof CallError && error.code === 'not_found') return null;
+      if (error instanceof ApiError && error.code === 'not_found') return null;
       return horizonIn(error);
     }
   });
   return showLoaded(loaded, (then) => {
     const time = timeLabel(session.format, parseTime(at));
     if (then === null) return html`<p class="note">The account was not open yet at ${time}.</p>`;
-    if (typeof then === 'bigint') return archivedNote(session.format, then, 'Take a later time.');
+    if (typeof then === 'bigint') return archivedHint(session.format, then, 'Take a later time.');
     const finality = then.final
       ? 'These are final: nothing can be booked at that time any more.'
       : 'These may still change: nothing later is booked in its unit yet.';
@@ -204,10 +204,10 @@ function balanceTiles(
   const pending = (minor: bigint) => `pending: ${money(minor)}`;
   const side = (name: string, posted: Uint8Array, held: Uint8Array) => ({
     name,
-    value: money(numberOf(posted)),
-    about: pending(numberOf(held)),
+    value: money(decodeU128(posted)),
+    about: pending(decodeU128(held)),
   });
-  const free = postedOf(sums) - numberOf(sums.debitsPending);
+  const free = postedOf(sums) - decodeU128(sums.debitsPending);
   // Historical balances come without flags.
   const now = 'flags' in sums ? sums.flags : 0;
   const stop =

@@ -9,8 +9,8 @@ import { html, type Markup } from '../parts/html.ts';
 import type { Session } from '../parts/session.ts';
 import type { Column } from '../parts/table.ts';
 import { idLink, section, timeLabel } from '../parts/widgets.ts';
-import { numberOf } from '../text/u128.ts';
-import { briefNote, withNotes } from './notes.ts';
+import { decodeU128 } from '../text/u128.ts';
+import { briefNote, tryWithNotes } from './notes.ts';
 import { pagedTable } from './paged-table.ts';
 
 /** Lists the blocks (freezes) in force on an account. Returns null if its flags show none. */
@@ -29,12 +29,12 @@ export function AccountBlocks({
   ].filter(Boolean);
   if (sides.length === 0) return null;
   const columns: Column<Transfer>[] = [
-    { name: 'Block', cell: ({ id }) => idLink('transfer', numberOf(id)) },
+    { name: 'Block', cell: ({ id }) => idLink('transfer', decodeU128(id)) },
     {
       name: 'Stops',
       cell: ({ flags, amount }) =>
         blockedSidesOf(flags) === 'amount'
-          ? format.money(numberOf(amount), ledgers.of(account.ledger))
+          ? format.money(decodeU128(amount), ledgers.of(account.ledger))
           : sidesText(blockedSidesOf(flags)!),
     },
     { name: 'Reason', cell: briefNote },
@@ -55,7 +55,7 @@ export function AccountBlocks({
       format,
       read: async (page, leaving) => {
         const query = { accountId: account.id, blocks: true, reversed: true, ...page };
-        const response = await withNotes(leaving, (notes, signal) =>
+        const response = await tryWithNotes(leaving, (notes, signal) =>
           consoles.call(Ledger.method.getAccountTransfers, { ...query, notes }, signal),
         );
         return { ...response, rows: response.transfers.map(({ transfer }) => transfer!) };

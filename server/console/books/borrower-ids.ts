@@ -1,8 +1,8 @@
 import { BorrowerCode } from '../../../proto/bank/codes.ts';
-import { customerOfId, endOf, isDepositId, siblingId } from '../../../proto/bank/ids.ts';
+import { customerOfId, idSuffix, isDepositId, siblingId } from '../../../proto/bank/ids.ts';
 import type { Account } from '../../../proto/evenkeel/v1/ledger_pb.ts';
 import { html, type Markup } from '../parts/html.ts';
-import { idText, numberOf } from '../text/u128.ts';
+import { decodeU128, idText } from '../text/u128.ts';
 
 /**
  * Returns the number of the customer who holds this account, or null if it is not a customer's
@@ -11,8 +11,8 @@ import { idText, numberOf } from '../text/u128.ts';
  */
 export function borrowerOf({ id, ledger, code, userData32, userData64 }: Account): bigint | null {
   const isGuard = code === BorrowerCode.principal && userData32 === 0 && userData64 >> 32n === 0n;
-  const hasCode = endOf(numberOf(id)) === code || isDepositId(numberOf(id));
-  return hasCode && !isGuard ? customerOfId(numberOf(id), ledger) : null;
+  const hasCode = idSuffix(decodeU128(id)) === code || isDepositId(decodeU128(id));
+  return hasCode && !isGuard ? customerOfId(decodeU128(id), ledger) : null;
 }
 
 /**
@@ -21,7 +21,7 @@ export function borrowerOf({ id, ledger, code, userData32, userData64 }: Account
  * customer's loan number 0.
  */
 export function principalIdOf({ id }: Account): bigint {
-  return siblingId(numberOf(id), BorrowerCode.principal);
+  return siblingId(decodeU128(id), BorrowerCode.principal);
 }
 
 /**
@@ -29,7 +29,7 @@ export function principalIdOf({ id }: Account): bigint {
  * `bank/loans/contract.ts` defines the layout.
  */
 export function loanNumberOf(principal: Account): number {
-  return Number(BigInt.asUintN(10, numberOf(principal.userData128) >> 41n));
+  return Number(BigInt.asUintN(10, decodeU128(principal.userData128) >> 41n));
 }
 
 export function borrowerLink(ledger: number, borrower: bigint): Markup {

@@ -1,5 +1,5 @@
 import { type Account, AccountFlag, Ledger } from '../../../proto/evenkeel/v1/ledger_pb.ts';
-import { CallError, type ConsoleClient } from '../cluster/console-client.ts';
+import { ApiError, type ConsoleClient } from '../cluster/console-client.ts';
 import { html, type Markup } from '../parts/html.ts';
 
 /**
@@ -24,7 +24,7 @@ export async function readConsistently(
   try {
     return { rows: (await consoles.call(Ledger.method.lookupAccounts, request, timed)).accounts };
   } catch (error) {
-    const code = error instanceof CallError ? error.code : '';
+    const code = error instanceof ApiError ? error.code : '';
     if (signal.aborted || !(timed.aborted || code === 'unavailable')) throw error;
     const text = 'Not all units answer, so these balances may have only one side of a transfer.';
     return { rows, note: html`<p class="note">${text}</p>` };

@@ -10,7 +10,7 @@ import { html, type Markup } from '../parts/html.ts';
 import { useLoaded } from '../parts/loaded.ts';
 import type { Session } from '../parts/session.ts';
 import { idLink, userText } from '../parts/widgets.ts';
-import { idText, numberOf } from '../text/u128.ts';
+import { decodeU128, idText } from '../text/u128.ts';
 
 /** Maximum accounts whose IBANs and numbers are resolved in one call. */
 const NAMES_AT_ONCE = 100;
@@ -38,8 +38,8 @@ interface Props {
 }
 
 export function otherIdOf(holder: bigint, { transfer }: AccountTransfer): bigint {
-  const debit = numberOf(transfer!.debitAccountId);
-  return debit === holder ? numberOf(transfer!.creditAccountId) : debit;
+  const debit = decodeU128(transfer!.debitAccountId);
+  return debit === holder ? decodeU128(transfer!.creditAccountId) : debit;
 }
 
 /**
@@ -108,7 +108,7 @@ export function dropOwnParties(
     const { note, creditAccountId } = row.transfer!;
     if (!note?.partyName && !note?.partyAccount) continue;
     const partyAccount = note.partyAccount.replace(/[\s-]/g, '').toUpperCase();
-    const booking = { ledger, isCredit: numberOf(creditAccountId) === id, partyAccount };
+    const booking = { ledger, isCredit: decodeU128(creditAccountId) === id, partyAccount };
     if (roleOfParty(booking, side(id), side(otherIdOf(id, row))) !== 'other')
       Object.assign(note, { partyName: '', partyAccount: '' });
   }

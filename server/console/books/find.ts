@@ -5,12 +5,12 @@ import { showLoaded, useLoaded } from '../parts/loaded.ts';
 import type { Session } from '../parts/session.ts';
 import { table } from '../parts/table.ts';
 import { goTo, heading, problem, section } from '../parts/widgets.ts';
-import { bytesOf, idText, numberOf, parseNumber } from '../text/u128.ts';
+import { decodeU128, idText, parseNumber, u128Bytes } from '../text/u128.ts';
 import { readConsistently } from './consistent-read.ts';
 import { accountColumns, accountPages, transferColumns, transferPages } from './lists.ts';
 import { accountsNamed, couldBeName, idOrNull } from './names.ts';
-import { withNotes } from './notes.ts';
-import { archivedNote, booksHidden, horizonIn, scopeNote } from './records.ts';
+import { tryWithNotes } from './notes.ts';
+import { archivedHint, booksHidden, horizonIn, scopeNote } from './records.ts';
 
 const USER_DATA = ['128', '64', '32'];
 /**
@@ -99,15 +99,15 @@ export function Matches({ session, text, none, withTransfers, at = '' }: Matches
       id === null || couldBeName(text) ? await accountsNamed(session, text, signal) : [];
     const ids = [...new Set(id === null ? named : [id, ...named])]
       .slice(0, MATCHES_MAX)
-      .map(bytesOf);
+      .map(u128Bytes);
     let horizon: bigint | null = null;
     const [{ accounts }, { transfers }] = await Promise.all([
       ids.length > 0
         ? consoles.call(Ledger.method.lookupAccounts, { ids }, signal)
         : { accounts: [] },
       withTransfers && id !== null
-        ? withNotes(signal, (notes, timed) =>
-            consoles.call(Ledger.method.lookupTransfers, { ids: [bytesOf(id)], notes }, timed),
+        ? tryWithNotes(signal, (notes, timed) =>
+            consoles.call(Ledger.method.lookupTransfers, { ids: [u128Bytes(id)], notes }, timed),
           ).catch((error: unknown) => {
             horizon = horizonIn(error);
             return { transfers: [] };
@@ -117,11 +117,11 @@ export function Matches({ session, text, none, withTransfers, at = '' }: Matches
     const all = [...accounts, ...transfers];
     await ledgers.ensureLoaded(all, signal);
     if (all.length === 1 && !signal.aborted) {
-      const path = `${accounts.length === 1 ? 'account' : 'transfer'}/${idText(numberOf(all[0]!.id))}`;
+      const path = `${accounts.length === 1 ? 'account' : 'transfer'}/${idText(decodeU128(all[0]!.id))}`;
       location.replace(`#/${path}${at && `?${new URLSearchParams({ at })}`}`);
     }
     const archived =
-      horizon !== null && archivedNote(session.format, horizon, 'This id is from before then.');
+      horizon !== null && archivedHint(session.format, horizon, 'This id is from before then.');
     return { accounts, transfers, archived };
   });
   return showLoaded(loaded, ({ accounts, transfers, archived }) => [
@@ -143,7 +143,7 @@ export function Matches({ session, text, none, withTransfers, at = '' }: Matches
 function byUserData(session: Session, bits: string, value: bigint): Markup {
   const query = {
     ...(bits === '128' && {
-      ifUserData128: { case: 'userData128', value: bytesOf(value) } as const,
+      ifUserData128: { case: 'userData128', value: u128Bytes(value) } as const,
     }),
     ...(bits === '64' && { ifUserData64: { case: 'userData64', value } as const }),
     ...(bits === '32' && { ifUserData32: { case: 'userData32', value: Number(value) } as const }),

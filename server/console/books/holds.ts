@@ -10,9 +10,9 @@ import { showLoaded, useLoaded } from '../parts/loaded.ts';
 import type { Session } from '../parts/session.ts';
 import { type Column, longTable } from '../parts/table.ts';
 import { idLink, section, timeLabel } from '../parts/widgets.ts';
-import { numberOf } from '../text/u128.ts';
+import { decodeU128 } from '../text/u128.ts';
 import { counterpartyLink, otherIdOf, readNames } from './counterparties.ts';
-import { noteColumn, withNotes } from './notes.ts';
+import { noteColumn, tryWithNotes } from './notes.ts';
 import { horizonIn } from './records.ts';
 
 /**
@@ -33,12 +33,12 @@ interface Props {
  */
 export function AccountHolds({ session, account }: Props): Markup {
   const { ledgers, format } = session;
-  const holder = numberOf(account.id);
+  const holder = decodeU128(account.id);
   const money = (minor: bigint) => format.money(minor, ledgers.of(account.ledger), true);
   const loaded = useLoaded((signal) => readHolds(session, account, signal));
   return showLoaded(loaded, ({ holds, isComplete, names }) => {
     const columns: Column<AccountTransfer>[] = [
-      { name: 'Hold', cell: ({ transfer }) => idLink('transfer', numberOf(transfer!.id)) },
+      { name: 'Hold', cell: ({ transfer }) => idLink('transfer', decodeU128(transfer!.id)) },
       { name: 'Since', cell: (row) => timeLabel(format, row.bookedTimestamp) },
       {
         name: 'Expires',
@@ -58,7 +58,8 @@ export function AccountHolds({ session, account }: Props): Markup {
         isNumber: true,
         cell: ({ transfer }) =>
           money(
-            numberOf(transfer!.amount) * (numberOf(transfer!.debitAccountId) === holder ? -1n : 1n),
+            decodeU128(transfer!.amount) *
+              (decodeU128(transfer!.debitAccountId) === holder ? -1n : 1n),
           ),
       },
     ];
@@ -78,27 +79,27 @@ async function readHolds(session: Session, account: Account, signal: AbortSignal
   let pageToken: Uint8Array = new Uint8Array(0);
   for (let pages = 0; pages < PAGES_MAX && left !== 0n; pages += 1) {
     const query = { accountId: account.id, reversed: true, limit: PAGE_ROWS, pageToken };
-    const page = await withNotes(signal, (notes, timed) =>
+    const page = await tryWithNotes(signal, (notes, timed) =>
       session.consoles.call(Ledger.method.getAccountTransfers, { ...query, notes }, timed),
     ).catch(horizonIn);
     if (typeof page === 'bigint') break;
     const found = page.transfers.filter(
       ({ transfer }) => transfer!.pendingState === PendingState.PENDING,
     );
-    left ??= numberOf(page.account!.debitsPending) + numberOf(page.account!.creditsPending);
-    for (const { transfer } of found) left -= numberOf(transfer!.amount);
+    left ??= decodeU128(page.account!.debitsPending) + decodeU128(page.account!.creditsPending);
+    for (const { transfer } of found) left -= decodeU128(transfer!.amount);
     pending.push(...found);
     pageToken = page.nextPageToken;
     if (pageToken.length === 0) left = 0n;
   }
   const holds = pending.filter(
-    ({ transfer }) => blockedSidesOf(transfer!.flags) === null && numberOf(transfer!.amount) > 0n,
+    ({ transfer }) => blockedSidesOf(transfer!.flags) === null && decodeU128(transfer!.amount) > 0n,
   );
   const names = new Map<bigint, readonly string[]>();
   await readNames(
     session,
     account.ledger,
-    holds.map((row) => otherIdOf(numberOf(account.id), row)),
+    holds.map((row) => otherIdOf(decodeU128(account.id), row)),
     names,
     signal,
   );

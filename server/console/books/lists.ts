@@ -13,10 +13,10 @@ import { useLoaded } from '../parts/loaded.ts';
 import type { Session } from '../parts/session.ts';
 import type { Column } from '../parts/table.ts';
 import { idLink, timeLabel } from '../parts/widgets.ts';
-import { numberOf } from '../text/u128.ts';
+import { decodeU128 } from '../text/u128.ts';
 import { namedCode } from './codes.ts';
 import { counterpartyLink, type NamesById, readNames } from './counterparties.ts';
-import { noteColumn, withNotes } from './notes.ts';
+import { noteColumn, tryWithNotes } from './notes.ts';
 import { type PagedRead, pagedTable } from './paged-table.ts';
 import { outcomeOf, postedOf } from './records.ts';
 import type { PaymentFilters } from './search.ts';
@@ -70,7 +70,7 @@ export function transferPages(
     format,
     read: async (page, signal) => {
       const request = { ...conditions, ...page, reversed: true };
-      const response = await withNotes(signal, (notes, timed) =>
+      const response = await tryWithNotes(signal, (notes, timed) =>
         consoles.call(Ledger.method.queryTransfers, { ...request, notes }, timed),
       );
       // Rows are sorted by booking time, which for a cross-unit transfer is later than its own
@@ -81,7 +81,7 @@ export function transferPages(
       }));
       await ledgers.ensureLoaded(rows, signal);
       for (const [ledger, own] of Map.groupBy(rows, (row) => row.ledger)) {
-        const ids = own.flatMap((row) => [row.debitAccountId, row.creditAccountId].map(numberOf));
+        const ids = own.flatMap((row) => [row.debitAccountId, row.creditAccountId].map(decodeU128));
         await readNames(session, ledger, ids, names, signal);
       }
       return { ...response, rows };
@@ -99,7 +99,7 @@ export function accountColumns(
 ): Column<Account>[] {
   const { format, ledgers } = session;
   return [
-    { name: 'Account', cell: ({ id }) => idLink('account', numberOf(id)) },
+    { name: 'Account', cell: ({ id }) => idLink('account', decodeU128(id)) },
     { name: 'Opened', cell: ({ timestamp }) => timeLabel(format, timestamp) },
     { name: 'Ledger', isNumber: true, cell: ({ ledger }) => ledger },
     { name: 'Code', cell: ({ ledger, code }) => namedCode(session, ledger, code) },
@@ -121,9 +121,9 @@ export function transferColumns(
 ): Column<Transfer>[] {
   const { format, ledgers } = session;
   const side = (ledger: number, id: Uint8Array) =>
-    counterpartyLink({ session, ledger, id: numberOf(id) }, names);
+    counterpartyLink({ session, ledger, id: decodeU128(id) }, names);
   return [
-    { name: 'Transfer', cell: ({ id }) => idLink('transfer', numberOf(id)) },
+    { name: 'Transfer', cell: ({ id }) => idLink('transfer', decodeU128(id)) },
     { name: 'Booked', cell: ({ timestamp }) => timeLabel(format, timestamp) },
     { name: 'Outcome', cell: outcomeOf },
     { name: 'Debit account', cell: (row) => side(row.ledger, row.debitAccountId) },
@@ -132,7 +132,7 @@ export function transferColumns(
     {
       name: 'Amount',
       isNumber: true,
-      cell: (row) => format.money(numberOf(row.amount), ledgers.of(row.ledger)),
+      cell: (row) => format.money(decodeU128(row.amount), ledgers.of(row.ledger)),
     },
   ];
 }

@@ -1,5 +1,5 @@
 import { type Note, type Transfer, TransferFlag } from '../../../proto/evenkeel/v1/ledger_pb.ts';
-import { CallError } from '../cluster/console-client.ts';
+import { ApiError } from '../cluster/console-client.ts';
 import { html, type Markup } from '../parts/html.ts';
 import type { Column } from '../parts/table.ts';
 import { badge, facts, section, userText } from '../parts/widgets.ts';
@@ -14,7 +14,7 @@ export const NOTES_MS_MAX = 8_000;
  * Calls `read` with transfer notes requested. If that times out or a unit is unavailable, calls it
  * again without notes.
  */
-export async function withNotes<Result>(
+export async function tryWithNotes<Result>(
   signal: AbortSignal,
   read: (notes: boolean, signal: AbortSignal) => Promise<Result>,
 ): Promise<Result> {
@@ -22,7 +22,7 @@ export async function withNotes<Result>(
   try {
     return await read(true, timed);
   } catch (error) {
-    const isDown = timed.aborted || (error instanceof CallError && error.code === 'unavailable');
+    const isDown = timed.aborted || (error instanceof ApiError && error.code === 'unavailable');
     if (signal.aborted || !isDown) throw error;
     return read(false, signal);
   }

@@ -3,8 +3,8 @@ import { useState } from 'preact/hooks';
 import { html, type Markup } from '../parts/html.ts';
 import { showLoaded, useLoaded } from '../parts/loaded.ts';
 import { type Column, pager, table } from '../parts/table.ts';
-import type { Format } from '../text/format.ts';
-import { archivedNote, horizonIn } from './records.ts';
+import type { Formatter } from '../text/format.ts';
+import { archivedHint, horizonIn } from './records.ts';
 
 const PAGE_SIZES = [25, 100, 1_000];
 /**
@@ -18,7 +18,7 @@ export interface PagedRead<Row> {
   readonly columns: readonly Column<Row>[];
   /** The message to show instead of the table if there are no rows. */
   readonly none: string;
-  readonly format: Format;
+  readonly format: Formatter;
   /** The sort order, as the pager describes it. The default is `newest first`. */
   readonly order?: string;
   readonly read: (
@@ -69,7 +69,7 @@ function PagedTable<Row>(props: PagedRead<Row>): Markup {
         if (pageToken.length === 0) break;
       }
       const finished = await finish?.(rows, signal);
-      const end = horizon !== null && archivedNote(format, horizon, 'Only the backup has them.');
+      const end = horizon !== null && archivedHint(format, horizon, 'Only the backup has them.');
       return { starts: wanted, rows: finished?.rows ?? rows, note: finished?.note, pageToken, end };
     },
     [wanted, size],

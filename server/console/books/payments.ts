@@ -8,7 +8,7 @@ import { html, type Markup } from '../parts/html.ts';
 import { showLoaded, useLoaded } from '../parts/loaded.ts';
 import type { Session } from '../parts/session.ts';
 import { goTo, heading, idLink, section } from '../parts/widgets.ts';
-import { bytesOf, numberOf, parseNumber } from '../text/u128.ts';
+import { decodeU128, parseNumber, u128Bytes } from '../text/u128.ts';
 import { readAccount } from './account.ts';
 import { borrowerLink, borrowerOf } from './borrower-ids.ts';
 import { ledgerField, transferPages } from './lists.ts';
@@ -72,7 +72,7 @@ function PaymentResults(props: Props): Markup {
     if (customer.trim() === '') {
       const isOneScale = new Set(ledgers.map(({ scale }) => scale)).size === 1;
       const conditions = {
-        ifAmountMin: { case: 'amountMin', value: bytesOf(1n) } as const,
+        ifAmountMin: { case: 'amountMin', value: u128Bytes(1n) } as const,
         ...searchOf(props, isOneScale ? ledgers[0] : undefined),
         ...(only !== undefined && { ifLedger: { case: 'ledger', value: only } as const }),
       };
@@ -88,12 +88,12 @@ function PaymentResults(props: Props): Markup {
       throw new RangeError('No customer and no account has this number or name.');
     return Promise.all(
       accounts.map(async ({ id, ledger }) => {
-        const { account, lender, sign } = await readAccount(session, numberOf(id), signal);
+        const { account, lender, sign } = await readAccount(session, decodeU128(id), signal);
         const search = searchOf(props, session.ledgers.of(ledger));
         const party = borrowerOf(account!);
         return section(
-          accounts.length === 1 ? 'Payments' : `Payments of ${numberOf(id)}`,
-          html`<p>Account ${idLink('account', numberOf(id))} in ledger ${ledger}${party !== null && [', of customer ', borrowerLink(ledger, party)]}</p>`,
+          accounts.length === 1 ? 'Payments' : `Payments of ${decodeU128(id)}`,
+          html`<p>Account ${idLink('account', decodeU128(id))} in ledger ${ledger}${party !== null && [', of customer ', borrowerLink(ledger, party)]}</p>`,
           h(Statement, {
             session,
             account: account!,
@@ -129,7 +129,7 @@ async function accountsOf(
   if (isParty)
     ids.push(...ledgers.map((ledger) => borrowerAccountId(ledger, number, BorrowerCode.current)));
   const lookUp = async (some: readonly bigint[]) => {
-    const request = { ids: [...new Set(some)].slice(0, IDS_MAX).map(bytesOf) };
+    const request = { ids: [...new Set(some)].slice(0, IDS_MAX).map(u128Bytes) };
     const { accounts } =
       some.length === 0
         ? { accounts: [] }

@@ -7,12 +7,12 @@ import {
   type Transfer,
   TransferFlag,
 } from '../../../proto/evenkeel/v1/ledger_pb.ts';
-import { CallError } from '../cluster/console-client.ts';
+import { ApiError } from '../cluster/console-client.ts';
 import { html, type Markup } from '../parts/html.ts';
 import { roleNotice, type Session } from '../parts/session.ts';
 import { badge, type Tone, timeLabel } from '../parts/widgets.ts';
-import type { Format } from '../text/format.ts';
-import { idText, numberOf } from '../text/u128.ts';
+import type { Formatter } from '../text/format.ts';
+import { decodeU128, idText } from '../text/u128.ts';
 
 type Sums = Omit<Balances, '$typeName'>;
 
@@ -28,12 +28,12 @@ const OUTCOMES: Readonly<Record<number, readonly [Tone, string]>> = {
  * are archived. Rethrows any other error.
  */
 export function horizonIn(error: unknown): bigint {
-  const time = error instanceof CallError && /^archived: .*timestamp (\d+)/.exec(error.message);
+  const time = error instanceof ApiError && /^archived: .*timestamp (\d+)/.exec(error.message);
   if (!time) throw error;
   return BigInt(time[1]!);
 }
 
-export function archivedNote(format: Format, horizon: bigint, more = ''): Markup {
+export function archivedHint(format: Formatter, horizon: bigint, more = ''): Markup {
   return html`<p class="note">Transfers up to ${timeLabel(format, horizon)} are archived. ${more}</p>`;
 }
 
@@ -60,10 +60,10 @@ export function outcomeOf({ flags, pendingState }: Transfer): Markup {
 export function isControlRecord(transfer: Transfer): boolean {
   const fields = {
     ...transfer,
-    debitAccountId: numberOf(transfer.debitAccountId),
-    creditAccountId: numberOf(transfer.creditAccountId),
-    amount: numberOf(transfer.amount),
-    userData128: numberOf(transfer.userData128),
+    debitAccountId: decodeU128(transfer.debitAccountId),
+    creditAccountId: decodeU128(transfer.creditAccountId),
+    amount: decodeU128(transfer.amount),
+    userData128: decodeU128(transfer.userData128),
   };
   return fields.amount === 0n && blockedSidesOf(fields.flags) === null && isBanksTransfer(fields);
 }
@@ -75,11 +75,11 @@ export function isPosting({ flags }: Transfer): boolean {
 
 /** Returns the posted balance: credits less debits, as the command line shows it. */
 export function postedOf(sums: Sums): bigint {
-  return numberOf(sums.creditsPosted) - numberOf(sums.debitsPosted);
+  return decodeU128(sums.creditsPosted) - decodeU128(sums.debitsPosted);
 }
 
 export function pendingOf(sums: Sums): bigint {
-  return numberOf(sums.creditsPending) - numberOf(sums.debitsPending);
+  return decodeU128(sums.creditsPending) - decodeU128(sums.debitsPending);
 }
 
 export function flagsText(flags: number, bits: Readonly<Record<string, number>>): string {
@@ -92,7 +92,7 @@ export function flagsText(flags: number, bits: Readonly<Record<string, number>>)
  */
 export function userDataFacts(record: Account | Transfer): [string, Markup][] {
   const { userData128, userData64, userData32 } = record;
-  const values = { 128: numberOf(userData128), 64: userData64, 32: BigInt(userData32) };
+  const values = { 128: decodeU128(userData128), 64: userData64, 32: BigInt(userData32) };
   return ([128, 64, 32] as const).map((bits) => {
     const text = idText(values[bits]);
     const link = html`<a class="id" href="#/find?by=${bits}&value=${text}">${text}</a>`;

@@ -1,8 +1,8 @@
-import type { Denominated } from '../../../proto/currency.ts';
+import type { CurrencyFields } from '../../../proto/currency.ts';
 import { html, type Markup } from '../parts/html.ts';
 import { parseAmount } from '../text/amount.ts';
 import { parseDayEnd, parseDayStart } from '../text/time.ts';
-import { bytesOf } from '../text/u128.ts';
+import { u128Bytes } from '../text/u128.ts';
 
 /** The unparsed fields of a payment search, as in the URL. Each may be empty. */
 export interface SearchTexts {
@@ -28,7 +28,7 @@ export interface PaymentFilters {
  */
 export function searchOf(
   { amount, from, to }: SearchTexts,
-  currency: Denominated | undefined,
+  currency: CurrencyFields | undefined,
 ): Partial<PaymentFilters> {
   const times = {
     fromTimestamp: from === '' ? 0n : parseDayStart(from),
@@ -39,7 +39,7 @@ export function searchOf(
   if (amount.trim() === '') return times;
   if (currency === undefined)
     throw new RangeError('An amount needs a customer or a ledger, which has its decimal places.');
-  const value = bytesOf(parseAmount(amount, currency.scale));
+  const value = u128Bytes(parseAmount(amount, currency.scale));
   return {
     ...times,
     ifAmountMin: { case: 'amountMin', value },

@@ -9,9 +9,9 @@ import { html, type Markup } from '../parts/html.ts';
 import type { Session } from '../parts/session.ts';
 import type { Column } from '../parts/table.ts';
 import { idLink, timeLabel } from '../parts/widgets.ts';
-import { numberOf } from '../text/u128.ts';
+import { decodeU128 } from '../text/u128.ts';
 import { counterpartyLink, dropOwnParties, otherIdOf, readNames } from './counterparties.ts';
-import { noteColumn, withNotes } from './notes.ts';
+import { noteColumn, tryWithNotes } from './notes.ts';
 import { pagedTable } from './paged-table.ts';
 import { isControlRecord, isPosting, outcomeOf, pendingOf, postedOf } from './records.ts';
 import type { PaymentFilters } from './search.ts';
@@ -56,10 +56,11 @@ export function Statement({
   const { consoles, ledgers, format } = session;
   const { ledger } = account;
   const currency = ledgers.of(ledger);
-  const holder = numberOf(account.id);
-  const isDebit = ({ transfer }: AccountTransfer) => numberOf(transfer!.debitAccountId) === holder;
+  const holder = decodeU128(account.id);
+  const isDebit = ({ transfer }: AccountTransfer) =>
+    decodeU128(transfer!.debitAccountId) === holder;
   const changesLimit = (row: AccountTransfer) =>
-    lender !== undefined && otherIdOf(holder, row) === numberOf(lender.id);
+    lender !== undefined && otherIdOf(holder, row) === decodeU128(lender.id);
   const limits = useRef(new WeakMap<AccountTransfer, bigint>()).current;
   const names = useRef(new Map<bigint, readonly string[]>()).current;
   /**
@@ -76,11 +77,11 @@ export function Statement({
       }
       limits.set(row, limit);
       if (changesLimit(row) && isPosting(row.transfer!))
-        limit += numberOf(row.transfer!.amount) * (isDebit(row) ? 1n : -1n);
+        limit += decodeU128(row.transfer!.amount) * (isDebit(row) ? 1n : -1n);
     }
   };
   const change = (row: AccountTransfer) => {
-    const amount = sign * numberOf(row.transfer!.amount) * (isDebit(row) ? -1n : 1n);
+    const amount = sign * decodeU128(row.transfer!.amount) * (isDebit(row) ? -1n : 1n);
     const text = format.money(amount, currency, true);
     // An amount that doesn't change the balance is shown in brackets.
     if (!isPosting(row.transfer!) || changesLimit(row))
@@ -89,7 +90,7 @@ export function Statement({
   };
   const columns: Column<AccountTransfer>[] = [
     { name: 'Booked', cell: (row) => timeLabel(format, row.bookedTimestamp) },
-    { name: 'Transfer', cell: ({ transfer }) => idLink('transfer', numberOf(transfer!.id)) },
+    { name: 'Transfer', cell: ({ transfer }) => idLink('transfer', decodeU128(transfer!.id)) },
     { name: 'Outcome', cell: ({ transfer }) => outcomeOf(transfer!) },
     {
       name: 'Other side',
@@ -116,7 +117,7 @@ export function Statement({
     format,
     read: async (page, signal) => {
       const query = { accountId: account.id, ...search, reversed: true, balances: true };
-      const response = await withNotes(signal, (notes, timed) =>
+      const response = await tryWithNotes(signal, (notes, timed) =>
         consoles.call(Ledger.method.getAccountTransfers, { ...query, ...page, notes }, timed),
       );
       const rows = response.transfers.filter(

@@ -5,15 +5,15 @@ import {
   type Transfer,
   TransferFlag,
 } from '../../../proto/evenkeel/v1/ledger_pb.ts';
-import { CallError, type ConsoleClient } from '../cluster/console-client.ts';
+import { ApiError, type ConsoleClient } from '../cluster/console-client.ts';
 import { html, type Markup } from '../parts/html.ts';
 import { showLoaded, useLoaded } from '../parts/loaded.ts';
 import type { Session } from '../parts/session.ts';
 import { facts, heading, idLink, section, tiles, timeLabel } from '../parts/widgets.ts';
-import { bytesOf, numberOf, parseNumber } from '../text/u128.ts';
-import { noteSection, withNotes } from './notes.ts';
+import { decodeU128, parseNumber, u128Bytes } from '../text/u128.ts';
+import { noteSection, tryWithNotes } from './notes.ts';
 import {
-  archivedNote,
+  archivedHint,
   booksHidden,
   flagsText,
   horizonIn,
@@ -43,8 +43,8 @@ export function TransferView(props: Props): Markup {
 function TransferDetails({ session, id }: Props): Markup {
   const { consoles, ledgers, format } = session;
   const loaded = useLoaded(async (signal) => {
-    const ids = [bytesOf(parseNumber(id))];
-    const found = await withNotes(signal, (notes, timed) =>
+    const ids = [u128Bytes(parseNumber(id))];
+    const found = await tryWithNotes(signal, (notes, timed) =>
       consoles.call(Ledger.method.lookupTransfers, { ids, notes }, timed),
     ).catch(horizonIn);
     if (typeof found === 'bigint') return { horizon: found };
@@ -54,14 +54,14 @@ function TransferDetails({ session, id }: Props): Markup {
     return { transfer, end: transfer && (await findPostOrVoid(consoles, transfer, signal)) };
   });
   return showLoaded(loaded, ({ transfer, end, horizon }) => {
-    if (horizon !== undefined) return archivedNote(format, horizon, 'This id is from before then.');
+    if (horizon !== undefined) return archivedHint(format, horizon, 'This id is from before then.');
     if (transfer === undefined) {
       return html`<p class="note">There is no such transfer. A transfer that was refused is not stored.</p>`;
     }
     const { ledger, pendingState, expiresTimestamp } = transfer;
-    const money = (amount: Uint8Array) => format.money(numberOf(amount), ledgers.of(ledger));
+    const money = (amount: Uint8Array) => format.money(decodeU128(amount), ledgers.of(ledger));
     const link = (kind: 'account' | 'transfer', bytes: Uint8Array) =>
-      idLink(kind, numberOf(bytes), true);
+      idLink(kind, decodeU128(bytes), true);
     const isPosted = pendingState === PendingState.POSTED;
     const isTimed = pendingState === PendingState.PENDING || pendingState === PendingState.EXPIRED;
     const tooFar = `one that is not among the next ${format.count(ROWS_SEARCHED_MAX)} of its accounts`;
@@ -77,7 +77,7 @@ function TransferDetails({ session, id }: Props): Markup {
           ['Credit account', link('account', transfer.creditAccountId)],
           [
             'Its pending transfer',
-            numberOf(transfer.pendingId) === 0n ? null : link('transfer', transfer.pendingId),
+            decodeU128(transfer.pendingId) === 0n ? null : link('transfer', transfer.pendingId),
           ],
           [
             isPosted ? 'Posted by' : 'Voided by',
@@ -124,12 +124,12 @@ async function findPostOrVoid(
     const page = await consoles
       .call(Ledger.method.getAccountTransfers, request, signal)
       .catch((error: unknown) => {
-        if (error instanceof CallError && error.code === 'not_found') return null;
+        if (error instanceof ApiError && error.code === 'not_found') return null;
         horizonIn(error);
         return null;
       });
     const found = page?.transfers.find(
-      ({ transfer }) => numberOf(transfer!.pendingId) === numberOf(pending.id),
+      ({ transfer }) => decodeU128(transfer!.pendingId) === decodeU128(pending.id),
     );
     if (found !== undefined) return found.transfer;
   }

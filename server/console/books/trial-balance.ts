@@ -9,7 +9,7 @@ import { showLoaded, useLoaded } from '../parts/loaded.ts';
 import { roleNotice, type Session } from '../parts/session.ts';
 import { type Column, longTable } from '../parts/table.ts';
 import { badge, goTo, heading, problem, section, timeLabel } from '../parts/widgets.ts';
-import { numberOf, parseNumber } from '../text/u128.ts';
+import { decodeU128, parseNumber } from '../text/u128.ts';
 import { namedCode } from './codes.ts';
 
 /**
@@ -170,7 +170,7 @@ function ledgerSection(session: Session, book: LedgerSums): Markup {
         isNumber: true,
         cell: (row) =>
           format.money(
-            sum(row, (code) => numberOf(code[field as keyof typeof SUMS])),
+            sum(row, (code) => decodeU128(code[field as keyof typeof SUMS])),
             currency,
           ),
       }),
@@ -183,7 +183,7 @@ function ledgerSection(session: Session, book: LedgerSums): Markup {
       ([field, name]): Column<ClearingPair> => ({
         name,
         isNumber: true,
-        cell: (pair) => format.money(numberOf(pair[field as keyof typeof PAIR_SUMS]), currency),
+        cell: (pair) => format.money(decodeU128(pair[field as keyof typeof PAIR_SUMS]), currency),
       }),
     ),
   ];

@@ -1,7 +1,7 @@
 import type { DescMessage, MessageInitShape, MessageShape } from '@bufbuild/protobuf';
 import { Bank, BankStatus, type GetCustomerResponse } from '../../../proto/evenkeel/v1/bank_pb.ts';
 import type { Viewer } from '../wire/metrics.ts';
-import { type ApiMethod, CallError, type ConsoleClient } from './console-client.ts';
+import { ApiError, type ApiMethod, type ConsoleClient } from './console-client.ts';
 
 /**
  * The `Bank` service refused a call or its arguments. It is a RangeError, so that the page offers
@@ -27,7 +27,7 @@ export async function callBank<Input extends DescMessage, Output extends DescMes
   signal: AbortSignal,
 ): Promise<MessageShape<Output>> {
   const response = await consoles.call(method, request, signal).catch((error: unknown) => {
-    const isBadInput = error instanceof CallError && error.code === 'invalid_argument';
+    const isBadInput = error instanceof ApiError && error.code === 'invalid_argument';
     throw isBadInput ? new BankRefusal(BankStatus.UNSPECIFIED, error.message) : error;
   });
   const { status, message } = response as unknown as { status: BankStatus; message: string };

@@ -11,7 +11,7 @@ import {
  * A failed call to a server. `code` is the name of a gRPC status, `unreachable`, or
  * `other_cluster`.
  */
-export class CallError extends Error {
+export class ApiError extends Error {
   readonly code: string;
 
   constructor(code: string, message: string) {
@@ -87,7 +87,7 @@ export class ConsoleClient {
     for (;;) {
       const response = await this.#postToAny(`${parent.name}/${name}`, body, signal);
       if (response !== null) return fromBinary(output, response);
-      if (performance.now() > untilMs) throw new CallError('unreachable', 'No server answers.');
+      if (performance.now() > untilMs) throw new ApiError('unreachable', 'No server answers.');
       await new Promise((resolve) => setTimeout(resolve, PAUSE_MS));
     }
   }
@@ -115,7 +115,7 @@ export class ConsoleClient {
     body: Uint8Array<ArrayBuffer>,
     signal: AbortSignal,
   ): Promise<Uint8Array | null> {
-    let refusal: CallError | null = null;
+    let refusal: ApiError | null = null;
     for (const origin of this.origins) {
       signal.throwIfAborted();
       const answering = this.#controllers.get(origin)!.signal;
@@ -123,14 +123,14 @@ export class ConsoleClient {
       try {
         return await this.#post(origin, name, body, AbortSignal.any([signal, answering]));
       } catch (error) {
-        if (!(error instanceof CallError && TRANSIENT_CODES.includes(error.code))) throw error;
+        if (!(error instanceof ApiError && TRANSIENT_CODES.includes(error.code))) throw error;
         if (error.code !== 'unreachable') refusal = error;
       }
     }
     // The server's message tells a writer to resend with the same ids, which makes no sense for a
     // read.
     if (refusal?.message.startsWith('outcome_unknown')) {
-      throw new CallError(refusal.code, 'This cannot be read while its units are unavailable.');
+      throw new ApiError(refusal.code, 'This cannot be read while its units are unavailable.');
     }
     if (refusal !== null) throw refusal;
     return null;
@@ -152,18 +152,16 @@ export class ConsoleClient {
       const how = { method: 'POST', credentials: 'include', redirect: 'manual' } as const;
       const response = await fetch(`${origin}/api/${name}`, { ...how, headers, body, signal });
       if (response.ok) return new Uint8Array(await response.arrayBuffer());
-      const { code, message } = (await response.json().catch(() => ({}))) as Partial<CallError>;
-      if (code !== undefined && message !== undefined) throw new CallError(code, message);
+      const { code, message } = (await response.json().catch(() => ({}))) as Partial<ApiError>;
+      if (code !== undefined && message !== undefined) throw new ApiError(code, message);
       // The response is not from an Evenkeel server, but from a proxy, for example.
       const isTurnedAway =
         response.type === 'opaqueredirect' || [401, 403].includes(response.status);
       if (this.isProxied && isTurnedAway)
-        throw new CallError('unauthenticated', 'Your sign-in has ended.');
+        throw new ApiError('unauthenticated', 'Your sign-in has ended.');
       throw new Error(response.statusText);
     } catch (error) {
-      throw error instanceof CallError
-        ? error
-        : new CallError('unreachable', 'It does not answer.');
+      throw error instanceof ApiError ? error : new ApiError('unreachable', 'It does not answer.');
     }
   }
 }

@@ -50,7 +50,7 @@ export function statusChangesOf(
  * Turns status changes into the events of the "What happened" log, and the incidents that the
  * charts shade. Outages shorter than OUTAGE_MS_MIN are left out.
  */
-export function timelineOf(
+export function eventLogOf(
   changes: readonly StatusChange[],
   nowMs: number,
 ): { events: ClusterEvent[]; incidents: Incident[] } {

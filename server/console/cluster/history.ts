@@ -1,5 +1,5 @@
 import {
-  type ClusterView,
+  type ConsoleView,
   type HistoryResponse,
   HOUR,
   type LoadStep,
@@ -9,10 +9,10 @@ import {
 import type { ServerMetrics } from '../wire/metrics.ts';
 import {
   type ClusterEvent,
+  eventLogOf,
   type Incident,
   type StatusChange,
   statusChangesOf,
-  timelineOf,
 } from './events.ts';
 import { reportOf } from './report.ts';
 import { type ClusterStatus, clusterStatusOf } from './status.ts';
@@ -133,7 +133,7 @@ export class HistoryMerger {
       nowMs - HOUR.keptMs,
       Math.min(...all.map((one) => one.changes[0]!.atMs)),
     );
-    const timeline = timelineOf(this.#cached.moments, nowMs);
+    const timeline = eventLogOf(this.#cached.moments, nowMs);
     const starts = all
       .filter(({ figures, changes }) => changes[0]!.atMs - figures.startedMs < START_MS_MAX)
       .map(({ figures, changes }) => ({
@@ -203,7 +203,7 @@ function* statusesOf(
   }
 }
 
-function metricsWith(figures: ServerMetrics, view: ClusterView): ServerMetrics {
+function metricsWith(figures: ServerMetrics, view: ConsoleView): ServerMetrics {
   const indexes = { commit: 0, applied: 0, books: 0, epoch: 0, transfers: 0 };
   const lags = { crossings: 0, oldestCrossingMs: 0, auditBehind: 0, unsignedMs: 0 };
   const replicas = view.replicas.map((replica) => ({ ...indexes, ...lags, ...replica }));

@@ -1,4 +1,4 @@
-import type { Denominated } from '../../../proto/currency.ts';
+import type { CurrencyFields } from '../../../proto/currency.ts';
 import { Cluster, type LedgerInfo } from '../../../proto/evenkeel/v1/cluster_pb.ts';
 import type { ConsoleClient } from './console-client.ts';
 
@@ -34,7 +34,7 @@ export class LedgerCache {
    * Returns a ledger's currency and decimal places. For an unknown ledger it returns a placeholder
    * that shows amounts in minor units, and says so.
    */
-  of(ledger: number): Denominated {
+  of(ledger: number): CurrencyFields {
     return this.#cached.get(ledger) ?? { currency: `minor units of ledger ${ledger}`, scale: 0 };
   }
 }

@@ -1,6 +1,6 @@
 import type { HistoryResponse } from '../wire/history.ts';
 import type { MetricsResponse, Viewer } from '../wire/metrics.ts';
-import { CallError, type ConsoleClient, originAt } from './console-client.ts';
+import { ApiError, type ConsoleClient, originAt } from './console-client.ts';
 import { type ClusterHistory, HistoryMerger, NO_HISTORY } from './history.ts';
 import { OUTAGE_MS_MIN, type Outage, outageOf } from './outage.ts';
 import { reportOf, type ServerReport } from './report.ts';
@@ -63,7 +63,7 @@ interface Target {
   readonly origin: string;
   isPolling: boolean;
   notBeforeMs: number;
-  outcome: MetricsResponse | CallError | null;
+  outcome: MetricsResponse | ApiError | null;
 }
 
 /**
@@ -114,14 +114,14 @@ export class ClusterPoller {
     const outcome = await this.#consoles
       .poll<MetricsResponse>(target.origin, 'Console/GetFigures', POLL_TIMEOUT_MS)
       .catch((error: unknown) =>
-        error instanceof CallError ? error : new CallError('unreachable', String(error)),
+        error instanceof ApiError ? error : new ApiError('unreachable', String(error)),
       );
     if (this.#isStopped || !this.#targets.includes(target)) return;
-    target.outcome = outcome instanceof CallError ? outcome : this.#record(target, outcome);
-    this.#consoles.setAvailable(target.origin, !(target.outcome instanceof CallError));
-    if (!(target.outcome instanceof CallError)) await this.#pollHistory(target, target.outcome);
+    target.outcome = outcome instanceof ApiError ? outcome : this.#record(target, outcome);
+    this.#consoles.setAvailable(target.origin, !(target.outcome instanceof ApiError));
+    if (!(target.outcome instanceof ApiError)) await this.#pollHistory(target, target.outcome);
     target.isPolling = false;
-    if (!(outcome instanceof CallError) || outcome.code === 'unreachable') return;
+    if (!(outcome instanceof ApiError) || outcome.code === 'unreachable') return;
     // Retrying with a refused credential would only fill the access log with refusals.
     const renewedMs = this.#consoles.isProxied ? AFTER_PROXY_TOKEN_MS : Number.POSITIVE_INFINITY;
     const waitMs = outcome.code === 'unauthenticated' ? renewedMs : AFTER_REFUSAL_MS;
@@ -141,11 +141,11 @@ export class ClusterPoller {
     if (response !== null) this.#history.add(figures, response);
   }
 
-  #record(target: Target, response: MetricsResponse): MetricsResponse | CallError {
+  #record(target: Target, response: MetricsResponse): MetricsResponse | ApiError {
     const { serverId, clusterId, members } = response.figures;
     const [existing] = this.#reports.values();
     if (existing !== undefined && existing.figures.clusterId !== clusterId) {
-      return new CallError('other_cluster', 'Another cluster answers here now: reload the page.');
+      return new ApiError('other_cluster', 'Another cluster answers here now: reload the page.');
     }
     this.#reports.set(serverId, reportOf(response.figures, this.#reports.get(serverId)));
     // The page's own server may also be listed under another address, and shouldn't be polled
@@ -166,7 +166,7 @@ export class ClusterPoller {
 
   #publish(): void {
     const responses = this.#targets.flatMap(({ origin, outcome }) =>
-      outcome === null || outcome instanceof CallError ? [] : [{ origin, ...outcome }],
+      outcome === null || outcome instanceof ApiError ? [] : [{ origin, ...outcome }],
     );
     const origins = new Map(responses.map(({ origin, figures }) => [figures.serverId, origin]));
     for (const [id, report] of this.#reports)
@@ -192,7 +192,7 @@ export class ClusterPoller {
 
   #withoutAnswer(state: LiveState): LiveState {
     const errors = this.#targets.flatMap(({ outcome }) =>
-      outcome instanceof CallError ? outcome : [],
+      outcome instanceof ApiError ? outcome : [],
     );
     const denied = errors.find(({ code }) => code === 'unauthenticated');
     // Whoever has lost their name sees nothing of what they saw with it.

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { alertsOf } from '../overview/alerts.ts';
-import { Format } from '../text/format.ts';
+import { Formatter } from '../text/format.ts';
 import type { ReplicaMetrics, ServerMetrics } from '../wire/metrics.ts';
 import { describeChanges } from './events.ts';
 import { outageOf } from './outage.ts';
@@ -40,7 +40,7 @@ function picture(...views: ServerMetrics[]): ClusterStatus {
 
 const states = ({ servers }: ClusterStatus) => servers.map(({ state }) => state);
 const alerts = (of: ClusterStatus, origins = ['http://h1:2', 'http://h2:2']) =>
-  alertsOf(of, origins, new Format(['en'], 'UTC'), 0).map(({ text }) =>
+  alertsOf(of, origins, new Formatter(['en'], 'UTC'), 0).map(({ text }) =>
     text.replaceAll('\u00a0', ' '),
   );
 const healthy = picture(...ALL.map((id) => view(id, ALL)));

@@ -5,7 +5,7 @@ import { html, type Markup } from '../parts/html.ts';
 import { showLoaded, useLoaded } from '../parts/loaded.ts';
 import { type Column, table } from '../parts/table.ts';
 import { badge, heading, tiles } from '../parts/widgets.ts';
-import type { Format } from '../text/format.ts';
+import type { Formatter } from '../text/format.ts';
 import {
   type DrillCheck,
   type DrillReport,
@@ -21,7 +21,7 @@ const CHECK_COLUMNS: Column<DrillCheck>[] = [
   { name: 'Verdict', cell: ({ pass }) => (pass ? badge('good', 'pass') : badge('bad', 'fail')) },
 ];
 
-export function DrillView({ format }: { format: Format }): Markup {
+export function DrillView({ format }: { format: Formatter }): Markup {
   const [file, setFile] = useState<File | undefined>(undefined);
   const loaded = useLoaded(async () => {
     if (file === undefined) return [];
@@ -47,7 +47,7 @@ export function DrillView({ format }: { format: Format }): Markup {
   ];
 }
 
-function runOf(report: DrillReport, format: Format): Markup {
+function runOf(report: DrillReport, format: Formatter): Markup {
   const { drill, passed, mode, topology, seed, hypothesis, timeline, checks, lost } = report;
   const success = report.isSafetyOnly
     ? badge('warn', 'safe, availability not judged')
@@ -87,7 +87,7 @@ function runOf(report: DrillReport, format: Format): Markup {
   </article>`;
 }
 
-function charts({ stepMs, series }: DrillTimeline, format: Format): Markup {
+function charts({ stepMs, series }: DrillTimeline, format: Formatter): Markup {
   const line = (name: string, key: string) => ({ name, values: series.get(key) ?? [] });
   const times = ([...series.values()][0] ?? []).map((_, i) => i * stepMs);
   const shared = {

@@ -1,6 +1,6 @@
 import { originAt, pathAt } from '../cluster/console-client.ts';
 import { type ClusterStatus, isUnreachable, type ServerStatus } from '../cluster/status.ts';
-import type { Format } from '../text/format.ts';
+import type { Formatter } from '../text/format.ts';
 
 export interface Alert {
   readonly tone: 'bad' | 'warn';
@@ -14,7 +14,7 @@ export interface Alert {
 export function alertsOf(
   picture: ClusterStatus,
   origins: readonly string[],
-  format: Format,
+  format: Formatter,
   nowMs: number,
 ): Alert[] {
   const alerts: Alert[] = [];

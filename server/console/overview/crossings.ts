@@ -7,7 +7,7 @@ import { showLoaded, useLoaded } from '../parts/loaded.ts';
 import { roleNotice, type Session } from '../parts/session.ts';
 import { type Column, longTable } from '../parts/table.ts';
 import { idLink, section } from '../parts/widgets.ts';
-import { numberOf } from '../text/u128.ts';
+import { decodeU128 } from '../text/u128.ts';
 
 /**
  * Maximum units to query, those with the oldest open transfers first. Each query adds 2 lines to
@@ -66,13 +66,13 @@ function List({ session, units }: Props): Markup {
     };
   });
   const columns: Column<OpenCrossing>[] = [
-    { name: 'Transfer', cell: ({ id }) => idLink('transfer', numberOf(id)) },
+    { name: 'Transfer', cell: ({ id }) => idLink('transfer', decodeU128(id)) },
     { name: 'Units', cell: (row) => `${row.homeUnitId} to ${row.farUnitId}` },
     {
       name: 'Amount',
       isNumber: true,
       cell: (row) =>
-        row.hidden ? 'hidden' : format.money(numberOf(row.amount), ledgers.of(row.ledger)),
+        row.hidden ? 'hidden' : format.money(decodeU128(row.amount), ledgers.of(row.ledger)),
     },
     {
       name: 'Age',
@@ -84,7 +84,7 @@ function List({ session, units }: Props): Markup {
     const readable = rows.filter((row) => !row.hidden);
     const sums = [...Map.groupBy(readable, ({ ledger }) => ledger)].map(([ledger, own]) =>
       format.money(
-        own.reduce((sum, { amount }) => sum + numberOf(amount), 0n),
+        own.reduce((sum, { amount }) => sum + decodeU128(amount), 0n),
         ledgers.of(ledger),
       ),
     );

@@ -5,7 +5,7 @@ import type { ClusterStatus, UnitStatus } from '../cluster/status.ts';
 import { LineChart } from '../parts/chart.ts';
 import { html, type Markup } from '../parts/html.ts';
 import { type Tile, tiles } from '../parts/widgets.ts';
-import type { Format } from '../text/format.ts';
+import type { Formatter } from '../text/format.ts';
 import { BUCKETS, quantileMs } from '../wire/buckets.ts';
 import { RECENT } from '../wire/history.ts';
 
@@ -18,7 +18,7 @@ const LATENCY_STEPS = 5;
  */
 const SLOW_MS = 5_000;
 
-export function loadTiles(picture: ClusterStatus, past: ClusterHistory, format: Format): Markup {
+export function loadTiles(picture: ClusterStatus, past: ClusterHistory, format: Formatter): Markup {
   const { units, servers, registry } = picture;
   const hasRates = servers.some(({ rates }) => rates !== null);
   const recent = past.recent.slice(-LATENCY_STEPS);
@@ -67,7 +67,7 @@ export function loadTiles(picture: ClusterStatus, past: ClusterHistory, format: 
   ]);
 }
 
-function certificateTile({ servers }: ClusterStatus, format: Format): Tile {
+function certificateTile({ servers }: ClusterStatus, format: Formatter): Tile {
   const name = 'Certificates expire in';
   const [first] = servers
     .flatMap(({ figures }) => figures?.certificate ?? [])
@@ -86,7 +86,7 @@ function certificateTile({ servers }: ClusterStatus, format: Format): Tile {
  * Charts throughput and write latency over the last hour, or over the last 5 minutes second by
  * second.
  */
-export function LoadCharts({ past, format }: { past: ClusterHistory; format: Format }): Markup {
+export function LoadCharts({ past, format }: { past: ClusterHistory; format: Formatter }): Markup {
   const [wantsRecent, setWantsRecent] = useState(false);
   const isLong = (past.hour.at(-1)?.atMs ?? 0) - (past.hour[0]?.atMs ?? 0) >= RECENT.keptMs;
   const samples = isLong && !wantsRecent ? past.hour : past.recent;

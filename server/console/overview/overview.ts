@@ -6,7 +6,7 @@ import type { ClusterStatus } from '../cluster/status.ts';
 import { html, type Markup } from '../parts/html.ts';
 import type { Session } from '../parts/session.ts';
 import { badge, heading, section } from '../parts/widgets.ts';
-import type { Format } from '../text/format.ts';
+import type { Formatter } from '../text/format.ts';
 import { farServerOf } from '../wire/far-server.ts';
 import { type Alert, alertsOf } from './alerts.ts';
 import { Crossings } from './crossings.ts';
@@ -67,7 +67,7 @@ function healthBadge([worst]: readonly Alert[], isOutage: boolean): Markup {
  * Renders the "What happened" log, newest first. It has the ARIA role `log`, so a screen reader
  * announces new events, and none of the changing metrics.
  */
-function eventLog({ news, sinceMs }: ClusterHistory, format: Format): Markup {
+function eventLog({ news, sinceMs }: ClusterHistory, format: Formatter): Markup {
   const lines = news
     .slice(-EVENTS_MAX)
     .toReversed()

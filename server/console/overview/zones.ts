@@ -1,7 +1,7 @@
 import type { ClusterStatus, ServerState, ServerStatus, ZoneStatus } from '../cluster/status.ts';
 import { html, type Markup } from '../parts/html.ts';
 import { badge, facts, type Tone } from '../parts/widgets.ts';
-import { type Format, unitsText } from '../text/format.ts';
+import { type Formatter, unitsText } from '../text/format.ts';
 
 /** Above this number of units, each is drawn as a small square without its number. */
 const NUMBERED_UNITS_MAX = 32;
@@ -18,7 +18,7 @@ export function stateBadge({ state }: ServerStatus): Markup {
 }
 
 /** Draws each zone with its servers, and on each server the units that it replicates and leads. */
-export function zonesSection(picture: ClusterStatus, format: Format): Markup {
+export function zonesSection(picture: ClusterStatus, format: Formatter): Markup {
   const isDense = picture.units.length > NUMBERED_UNITS_MAX;
   return html`<section aria-label="Zones">
     <div class="section-head">
@@ -33,7 +33,7 @@ export function zonesSection(picture: ClusterStatus, format: Format): Markup {
   </section>`;
 }
 
-function zoneCard(zone: ZoneStatus, isDense: boolean, format: Format): Markup {
+function zoneCard(zone: ZoneStatus, isDense: boolean, format: Formatter): Markup {
   const { name, city, isLost, drained, leaderWeight, servers } = zone;
   const role = drained ? 'drained' : leaderWeight === 0 ? 'rarely leads' : null;
   return html`<div key=${name} class="card zone ${isLost ? 'lost' : ''}" role="group" aria-label="Zone ${name}">
@@ -46,7 +46,7 @@ function zoneCard(zone: ZoneStatus, isDense: boolean, format: Format): Markup {
   </div>`;
 }
 
-function serverBox(server: ServerStatus, isDense: boolean, format: Format): Markup {
+function serverBox(server: ServerStatus, isDense: boolean, format: Formatter): Markup {
   const { id, state, address, holds, leads, figures, rates } = server;
   const led = new Set(leads);
   const perSecond = rates && [...rates.transfers.values()].reduce((sum, rate) => sum + rate, 0);

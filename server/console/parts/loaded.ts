@@ -1,7 +1,7 @@
 import { useEffect, useState } from 'preact/hooks';
 import { html, type Markup } from './html.ts';
 
-export interface Loaded<Value> {
+export interface LoadState<Value> {
   /**
    * The loaded value. Undefined before the first load and after an error. The previous value stays
    * during a reload, so that the layout doesn't jump.
@@ -19,9 +19,9 @@ export interface Loaded<Value> {
 export function useLoaded<Value>(
   load: (signal: AbortSignal) => Promise<Value>,
   inputs: readonly unknown[] = [],
-): Loaded<Value> {
+): LoadState<Value> {
   const [round, setRound] = useState(0);
-  const [state, setState] = useState<Omit<Loaded<Value>, 'reload'>>({
+  const [state, setState] = useState<Omit<LoadState<Value>, 'reload'>>({
     value: undefined,
     error: null,
     isLoading: true,
@@ -45,7 +45,10 @@ export function useLoaded<Value>(
  * Renders a load's state: "Loading…", the value, or the error with a retry button. A RangeError
  * means bad user input, so it gets no button.
  */
-export function showLoaded<Value>(loaded: Loaded<Value>, show: (value: Value) => Markup): Markup {
+export function showLoaded<Value>(
+  loaded: LoadState<Value>,
+  show: (value: Value) => Markup,
+): Markup {
   const { value, error, isLoading, reload } = loaded;
   if (error !== null) {
     const retry = html`<button type="button" onClick=${reload}>Try again</button>`;

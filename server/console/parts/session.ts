@@ -1,7 +1,7 @@
 import type { ChartCache } from '../cluster/chart-cache.ts';
 import type { ConsoleClient } from '../cluster/console-client.ts';
 import type { LedgerCache } from '../cluster/ledger-cache.ts';
-import type { Format } from '../text/format.ts';
+import type { Formatter } from '../text/format.ts';
 import type { Viewer } from '../wire/metrics.ts';
 import { html, type Markup } from './html.ts';
 
@@ -13,7 +13,7 @@ export interface Session {
   readonly consoles: ConsoleClient;
   readonly ledgers: LedgerCache;
   readonly charts: ChartCache;
-  readonly format: Format;
+  readonly format: Formatter;
   readonly viewer: Viewer;
 }
 

@@ -1,6 +1,6 @@
 import { h } from 'preact';
 import { useState } from 'preact/hooks';
-import type { Format } from '../text/format.ts';
+import type { Formatter } from '../text/format.ts';
 import { html, type Markup } from './html.ts';
 import { section } from './widgets.ts';
 
@@ -80,11 +80,15 @@ export interface Paging<Row> {
 }
 
 /** Renders a table with client-side pagination, for rows that are all in memory. */
-export function longTable<Row>(all: Table<Row>, format: Format, paging: Paging<Row> = {}): Markup {
+export function longTable<Row>(
+  all: Table<Row>,
+  format: Formatter,
+  paging: Paging<Row> = {},
+): Markup {
   return h(LongTable<Row>, { all, format, ...paging });
 }
 
-function LongTable<Row>(props: Paging<Row> & { all: Table<Row>; format: Format }): Markup {
+function LongTable<Row>(props: Paging<Row> & { all: Table<Row>; format: Formatter }): Markup {
   const { all, format, pageRows = 50, firstRow = 0, labelOf } = props;
   const [wanted, setPage] = useState(Math.floor(Math.max(firstRow, 0) / pageRows));
   const { length } = all.rows;
@@ -113,6 +117,6 @@ function LongTable<Row>(props: Paging<Row> & { all: Table<Row>; format: Format }
 }
 
 /** Renders a section that holds only a paged table of the same name, or nothing without rows. */
-export function tableSection<Row>(all: Table<Row>, format: Format): Markup {
+export function tableSection<Row>(all: Table<Row>, format: Formatter): Markup {
   return all.rows.length > 0 && section(all.name, longTable(all, format));
 }

@@ -1,4 +1,4 @@
-import { exactTime, type Format } from '../text/format.ts';
+import { exactTime, type Formatter } from '../text/format.ts';
 import { idText } from '../text/u128.ts';
 import { html, type Markup } from './html.ts';
 
@@ -55,7 +55,7 @@ export function tiles(all: readonly Tile[]): Markup {
   </dl>`;
 }
 
-export function timeLabel(format: Format, ns: bigint): Markup {
+export function timeLabel(format: Formatter, ns: bigint): Markup {
   return html`<span title=${exactTime(ns)}>${format.moment(ns)}</span>`;
 }
 

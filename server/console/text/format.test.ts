@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
-import { exactTime, Format } from './format.ts';
-import { bytesOf, idText, numberOf, parseNumber } from './u128.ts';
+import { exactTime, Formatter } from './format.ts';
+import { decodeU128, idText, parseNumber, u128Bytes } from './u128.ts';
 
 const U128_MAX = 2n ** 128n - 1n;
 const plain = (text: string) => text.replaceAll('\u00a0', ' ');
@@ -11,7 +11,7 @@ it.each([
   ['de-DE', '1.234.567,89 EUR', '-5 JPY', '0,0005 gold g', '31.01.2026, 23:04:05,123'],
   ['zh-CN', '1,234,567.89 EUR', '-5 JPY', '0.0005 gold g', '2026/01/31 23:04:05.123'],
 ])('writes money and times in %s', (language, ...texts) => {
-  const format = new Format([language], 'UTC');
+  const format = new Formatter([language], 'UTC');
   const written = [
     format.money(123_456_789n, { currency: 'EUR', scale: 2 }),
     format.money(-5n, { currency: 'Bank of Nara', currencyCode: 'JPY', scale: 0 }),
@@ -22,7 +22,7 @@ it.each([
 });
 
 it('loses no digit of any amount, at any scale', () => {
-  const format = new Format(['de']);
+  const format = new Formatter(['de']);
   const amounts = fc.bigInt(-U128_MAX * 256n, U128_MAX * 256n);
   const currencies = fc.constantFrom('EUR', 'JPY', 'points');
   fc.assert(
@@ -40,7 +40,7 @@ it('loses no digit of any amount, at any scale', () => {
 it('round-trips an id, as typed or as sent', () => {
   fc.assert(
     fc.property(fc.bigInt(0n, U128_MAX), (id) => {
-      expect(numberOf(bytesOf(parseNumber(idText(id))))).toBe(id);
+      expect(decodeU128(u128Bytes(parseNumber(idText(id))))).toBe(id);
     }),
   );
 });

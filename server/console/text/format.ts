@@ -1,11 +1,11 @@
-import { currencyOf, type Denominated } from '../../../proto/currency.ts';
+import { type CurrencyFields, currencyOf } from '../../../proto/currency.ts';
 
 const BYTE_UNITS = ['byte', 'kilobyte', 'megabyte', 'gigabyte', 'terabyte'];
 const CLOCK = { hour: '2-digit', minute: '2-digit', second: '2-digit' } as const;
 const DAY = { year: 'numeric', month: '2-digit', day: '2-digit' } as const;
 
 /** Formats numbers, money and times for the user's locale. */
-export class Format {
+export class Formatter {
   readonly #languages: readonly string[];
   /**
    * Number formats, cached by their options, because creating one takes far longer than using it.
@@ -43,7 +43,7 @@ export class Format {
    * Formats an amount in minor units with its currency. It is exact at any size, because Intl gets
    * it as a decimal string.
    */
-  money(minor: bigint, ledger: Denominated, isSigned = false): string {
+  money(minor: bigint, ledger: CurrencyFields, isSigned = false): string {
     const { scale } = ledger;
     const exact = `${minor}e-${scale}` as Intl.StringNumericLiteral;
     const options = {

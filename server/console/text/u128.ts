@@ -1,9 +1,9 @@
 /** Decodes an id or amount from the API's bytes: big-endian, and empty for 0. */
-export function numberOf(bytes: Uint8Array): bigint {
+export function decodeU128(bytes: Uint8Array): bigint {
   return bytes.reduce((sum, byte) => (sum << 8n) | BigInt(byte), 0n);
 }
 
-export function bytesOf(value: bigint): Uint8Array {
+export function u128Bytes(value: bigint): Uint8Array {
   return Uint8Array.from({ length: 16 }, (_, i) => Number((value >> BigInt(120 - 8 * i)) & 0xffn));
 }
 

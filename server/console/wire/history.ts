@@ -56,14 +56,14 @@ export interface LoadStep {
  */
 export interface ViewChange {
   readonly atMs: number;
-  readonly view: ClusterView | null;
+  readonly view: ConsoleView | null;
 }
 
 /**
  * The part of a server's metrics that changes only on an event: zones, members, leaders, voters and
  * paused replicas.
  */
-export interface ClusterView
+export interface ConsoleView
   extends Pick<ServerMetrics, 'zones' | 'members' | 'registryLeader' | 'voters'> {
   readonly replicas: readonly Pick<ReplicaMetrics, 'unit' | 'leader' | 'term' | 'standstill'>[];
 }

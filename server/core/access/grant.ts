@@ -71,7 +71,7 @@ export interface Grant {
 }
 
 /** A request for grants that differ only in their ledger. Empty `ledgers` means all ledgers. */
-export interface Grants extends Omit<Grant, 'ledger'> {
+export interface GrantSet extends Omit<Grant, 'ledger'> {
   readonly ledgers: readonly number[];
 }
 
@@ -125,7 +125,7 @@ export function isBasicName(name: string): boolean {
  * Validates a grant's name, role and ledgers. Returns an error text that begins with the field's
  * name, or null if they are valid.
  */
-export function holderProblem(holder: Pick<Grants, 'name' | 'role' | 'ledgers'>): string | null {
+export function holderProblem(holder: Pick<GrantSet, 'name' | 'role' | 'ledgers'>): string | null {
   const { name, role, ledgers } = holder;
   const problem = nameProblem(name);
   if (problem !== null) return `name: ${problem}`;
@@ -146,7 +146,7 @@ export function holderProblem(holder: Pick<Grants, 'name' | 'role' | 'ledgers'>)
  * Validates a grant request without regard to any cluster's state. Returns an error text that
  * begins with the field's name, or null.
  */
-export function grantsProblem(grants: Grants): string | null {
+export function grantsProblem(grants: GrantSet): string | null {
   const { role, transfersPerSecond, connections } = grants;
   if (!isIntegerIn(connections, 0, U32_MAX)) return `connections: must be 0 to ${U32_MAX}`;
   if (!isIntegerIn(transfersPerSecond, 0, U32_MAX)) {
@@ -158,7 +158,7 @@ export function grantsProblem(grants: Grants): string | null {
   return holderProblem(grants) ?? codesProblem(grants);
 }
 
-function codesProblem({ role, codes }: Grants): string | null {
+function codesProblem({ role, codes }: GrantSet): string | null {
   if (codes.length > 0 && !hasCodes(role)) {
     return 'codes: only readers, writers and overdrawers can be limited to codes; leave it out';
   }

@@ -39,7 +39,7 @@ import { afterLeaving, farServersOf } from '../placement/decide-arbiter.ts';
 import { canCommit } from '../placement/risk.ts';
 import type { RegistryUnit } from '../registry/unit.ts';
 import type { CommitRule } from '../replication/commit-rule.ts';
-import type { Group } from '../replication/group.ts';
+import type { RaftGroup } from '../replication/group.ts';
 import { MembersRequests } from '../replication/members-report.ts';
 import {
   type ArbiterSetting,
@@ -71,7 +71,7 @@ export interface ArbiterOptions {
    * This server's Raft groups, including the cluster's metadata group. The list is mutated in
    * place.
    */
-  readonly groups: readonly Group[];
+  readonly groups: readonly RaftGroup[];
   readonly router: Router;
   readonly siteOf: SiteOf;
   readonly silentMs: (server: ServerId) => number;
@@ -240,7 +240,7 @@ export class Arbiter implements ArbiterView {
     });
   }
 
-  #hasWaited({ unit, raft }: Group, far: ServerId): boolean {
+  #hasWaited({ unit, raft }: RaftGroup, far: ServerId): boolean {
     const { peers, lastIndex } = raft.status();
     const reached = Math.max(raft.commit, peers.find(({ id }) => id === far)?.match ?? 0);
     const awaited = this.#awaited.get(unit);

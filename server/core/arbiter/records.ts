@@ -133,7 +133,7 @@ export class ArbiterRecords {
     const name = this.#nameOf(number);
     this.#bucket.read(this.#url, name, (error, text) => {
       if (error !== null || text === null) return done(error, null);
-      const record = decodeRecord(text);
+      const record = decodeDecision(text);
       const isOwn = record?.cluster === this.#cluster && record.generation === this.#generation;
       if (isOwn && record.number === number) done(null, record);
       else done(new Error(`${name} is no record of this cluster`), null);
@@ -153,7 +153,7 @@ export class ArbiterRecords {
  * Parses the JSON of a decision stored in the tie-breaker bucket between two cities. Returns null
  * if the text is not one.
  */
-export function decodeRecord(text: string): ArbiterRecord | null {
+export function decodeDecision(text: string): ArbiterRecord | null {
   try {
     const record = JSON.parse(text) as ArbiterRecord;
     const isKnown = ['both', 'alone', 'promoted'].includes(record.says);

@@ -81,10 +81,10 @@ export function describeAudit(name: string, make: () => AuditedBooks): void {
 
     test('returns later commits too, and nothing before it is committed', async () => {
       const maker = new WriteBatchMaker(UNIT, { seed: 23 });
-      await commit(books, maker.next({ accounts: 5, transfers: 20, burnt: 1 }));
+      await commit(books, maker.next({ accounts: 5, transfers: 20, failedIds: 1 }));
       const first = readAll(source, 9);
       expect(source.read(first.cursor, 9).cursor).toEqual(first.cursor);
-      const batch = maker.next({ accounts: 2, transfers: 30, burnt: 2 });
+      const batch = maker.next({ accounts: 2, transfers: 30, failedIds: 2 });
       const expected = expectedOf(batch);
       await commit(books, batch);
       expect(readAll(source, 9, first.cursor).records).toEqual(expected);
@@ -168,8 +168,8 @@ function expectedOf({ transfers, requested, events }: WriteBatch): string[] {
     if (events[at + EventRowWord.chunk] !== 0) continue;
     const time = u64At(events, at + EventRowWord.rowTimestamp);
     const body = events.subarray(at + EventRowWord.body, at + EVENT_ROW_WORDS);
-    const leg = events[at + EventRowWord.rowKind]!;
-    const text = recordText(events[at + EventRowWord.kind]!, leg, time, body);
+    const rowKind = events[at + EventRowWord.rowKind]!;
+    const text = recordText(events[at + EventRowWord.kind]!, rowKind, time, body);
     all.push({ time, event: events[at]!, text });
   }
   return all
@@ -179,11 +179,11 @@ function expectedOf({ transfers, requested, events }: WriteBatch): string[] {
 
 function recordText(
   kind: number,
-  leg: number,
+  rowKind: number,
   time: bigint,
   body: Uint32Array,
   requested: Uint32Array = new Uint32Array(4),
 ): string {
-  const words = [(kind << 8) | 1, leg, Number(time & 0xffff_ffffn), Number(time >> 32n)];
+  const words = [(kind << 8) | 1, rowKind, Number(time & 0xffff_ffffn), Number(time >> 32n)];
   return [...words, ...body, ...requested].join();
 }

@@ -25,7 +25,7 @@ import {
   sealRows,
   WriteBatchMaker,
 } from './books.fixture.ts';
-import type { AccountTransfersQuery, Books } from './books.ts';
+import type { AccountRowsQuery, Books } from './books.ts';
 import { rowTimestamp } from './crossings.fixture.ts';
 import { hasOwnId } from './row.ts';
 import { describeRowReads } from './rows.conformance.ts';
@@ -79,7 +79,7 @@ export function describeBooks(name: string, make: () => BooksUnderTest): void {
       const slots = Uint16Array.from({ length: SLOT_COUNT }, (_, slot) => (slot * 7) % 65_536);
       const membership = Uint8Array.of(3, 1, 4, 1, 5);
       await commit(books, { ...maker.next({ accounts: 50 }), slots, membership });
-      await commit(books, maker.next({ accounts: 3, transfers: 40, burnt: 2 }));
+      await commit(books, maker.next({ accounts: 3, transfers: 40, failedIds: 2 }));
       const last = { ...maker.next({ transfers: 5 }), lastTimestamp: LAST, throughTerm: 2 ** 40 };
       const digest = last.digest;
       await commit(books, last);
@@ -192,7 +192,7 @@ export function describeBooks(name: string, make: () => BooksUnderTest): void {
       let account: Uint32Array;
       beforeEach(async () => {
         maker = new WriteBatchMaker(UNIT, { mix: 'plain' });
-        const first = maker.next({ accounts: 10, transfers: 20, burnt: 1 });
+        const first = maker.next({ accounts: 10, transfers: 20, failedIds: 1 });
         account = maker.accountId(4);
         taken = first.transfers.slice(0, TRANSFER_ROW_WORDS);
         await commit(books, {
@@ -241,7 +241,7 @@ export function describeBooks(name: string, make: () => BooksUnderTest): void {
         ['a crossing not open', (batch) => ({ ...batch, closed: closedRow(OTHER_UNIT, 2n) })],
       ];
       test.each(spoiled)('for %s leaves nothing behind', async (_, spoil) => {
-        const batch = spoil(maker.next({ accounts: 5, transfers: 20, burnt: 1 }));
+        const batch = spoil(maker.next({ accounts: 5, transfers: 20, failedIds: 1 }));
         const ids = transferIdsOf(batch.transfers);
         await expect(commit(books, batch)).rejects.toThrow();
         for (const restarted of [false, true]) {
@@ -267,9 +267,11 @@ export function describeBooks(name: string, make: () => BooksUnderTest): void {
         async (randomIds) => {
           const maker = new WriteBatchMaker(UNIT, { randomIds, mix: 'plain' });
           await commit(books, maker.next({ accounts: 10 }));
-          const writeBatches = [1, 2].map(() => maker.next({ transfers: 9_000, burnt: 50 }));
+          const writeBatches = [1, 2].map(() => maker.next({ transfers: 9_000, failedIds: 50 }));
           const rows = writeBatches.map((batch) => batch.transfers.slice());
-          const burnt = writeBatches.map((batch) => idsOf(batch.failedIds, FAILED_ID_ROW_WORDS));
+          const failedIds = writeBatches.map((batch) =>
+            idsOf(batch.failedIds, FAILED_ID_ROW_WORDS),
+          );
           for (const batch of writeBatches) await commit(books, batch);
 
           const asked: number[] = [];
@@ -283,7 +285,7 @@ export function describeBooks(name: string, make: () => BooksUnderTest): void {
             asked.push(...changed);
             expected.push(null);
             if (i < 100) {
-              asked.push(...burnt[i % 2]!.subarray((i >> 1) * 4, (i >> 1) * 4 + 4));
+              asked.push(...failedIds[i % 2]!.subarray((i >> 1) * 4, (i >> 1) * 4 + 4));
               expected.push('burnt');
             }
           }
@@ -315,7 +317,7 @@ export function describeBooks(name: string, make: () => BooksUnderTest): void {
         [b, a],
       ]) {
         const maker = new WriteBatchMaker(UNIT, { mix: 'plain' });
-        const batch = maker.next({ accounts: 3, transfers: 1, burnt: 1 });
+        const batch = maker.next({ accounts: 3, transfers: 1, failedIds: 1 });
         batch.transfers.set(first!);
         batch.failedIds.set(second!);
         await commit(books, batch);
@@ -383,7 +385,7 @@ export function describeBooks(name: string, make: () => BooksUnderTest): void {
       let all: Uint32Array[];
       /** Each row has the handles of its two sides here. */
       let sides: [debit: number, credit: number][];
-      const query = (handle: number, part: Partial<AccountTransfersQuery>) => ({
+      const query = (handle: number, part: Partial<AccountRowsQuery>) => ({
         newestRowTimestamp: maker.newestRowTimestamp(handle),
         accountId: maker.accountId(handle),
         fromTimestamp: 0n,

@@ -35,7 +35,7 @@ export const OTHER_UNIT = 9;
 export interface WriteBatchSize {
   readonly accounts?: number;
   readonly transfers?: number;
-  readonly burnt?: number;
+  readonly failedIds?: number;
   /** These notes and erasures (notes.fixture.ts) get their sequences. */
   readonly notes?: readonly Uint32Array[];
 }
@@ -101,12 +101,12 @@ export class WriteBatchMaker {
       this.#addRow(transfers.subarray(at, at + TRANSFER_ROW_WORDS));
       this.#lastRow = rowTimestamp(transfers.subarray(at, at + TRANSFER_ROW_WORDS));
     }
-    const burnt = new Uint32Array((size.burnt ?? 0) * FAILED_ID_ROW_WORDS);
-    for (let at = 0; at < burnt.length; at += FAILED_ID_ROW_WORDS) {
-      burnt.set(this.#newId(), at + FailedIdRowWord.id);
-      putU64(burnt, at + FailedIdRowWord.timestamp, this.#newTimestamp());
+    const failedIds = new Uint32Array((size.failedIds ?? 0) * FAILED_ID_ROW_WORDS);
+    for (let at = 0; at < failedIds.length; at += FAILED_ID_ROW_WORDS) {
+      failedIds.set(this.#newId(), at + FailedIdRowWord.id);
+      putU64(failedIds, at + FailedIdRowWord.timestamp, this.#newTimestamp());
     }
-    this.#events.addFailedId(this.#lastRow, burnt);
+    this.#events.addFailedId(this.#lastRow, failedIds);
     for (const note of size.notes ?? []) this.#events.addNote(this.#lastRow, note);
     const afterIndex = this.#index;
     this.#index += 1;
@@ -121,7 +121,7 @@ export class WriteBatchMaker {
       ...this.accounts.takeChanged(),
       transfers,
       history: this.accounts.takeHistory(),
-      failedIds: burnt,
+      failedIds,
       ...this.pendings.take(),
       ...this.#crossings.take(),
       seals,
@@ -238,19 +238,19 @@ export class WriteBatchMaker {
       this.#hold(row);
       return;
     }
-    const leg = this.#noise.below(3) === 0 ? RowKind.release : RowKind.debitSide;
+    const rowKind = this.#noise.below(3) === 0 ? RowKind.release : RowKind.debitSide;
     row.set(hold.row.subarray(0, RECORD_WORDS));
-    row[TransferRowWord.kind] = leg | (OTHER_UNIT << 16);
+    row[TransferRowWord.kind] = rowKind | (OTHER_UNIT << 16);
     this.#stamp(row, this.#newTimestamp(), rowTimestamp(hold.row));
     const amount = row[TransferWord.amount]!;
     const debit = this.accounts.handleOf(row.subarray(4, 8));
     this.#crossings.settle(hold);
-    if (leg === RowKind.debitSide && isPendingTransfer(row)) {
+    if (rowKind === RowKind.debitSide && isPendingTransfer(row)) {
       this.accounts.book(row, debit, 0, { pending: 0, posted: 0 });
       this.pendings.book(row);
       return;
     }
-    const posted = leg === RowKind.debitSide ? amount : 0;
+    const posted = rowKind === RowKind.debitSide ? amount : 0;
     this.accounts.book(row, debit, 0, { pending: -amount, posted });
   }
 
@@ -310,16 +310,16 @@ export class WriteBatchMaker {
 
   #expire(row: Uint32Array): void {
     const pending = this.pendings.open.find(
-      ({ row: { [TransferRowWord.kind]: leg }, deadline }) =>
-        deadline > 0n || (leg! & 0xffff) === RowKind.creditSide,
+      ({ row: { [TransferRowWord.kind]: rowKind }, deadline }) =>
+        deadline > 0n || (rowKind! & 0xffff) === RowKind.creditSide,
     );
     if (pending === undefined) {
       this.#pend(row);
       return;
     }
     row.set(pending.row.subarray(0, RECORD_WORDS));
-    const leg = EXPIRIES.get(rowKindOf(pending.row))!;
-    row[TransferRowWord.kind] = leg | (pending.row[TransferRowWord.kind]! & 0xffff_0000);
+    const rowKind = EXPIRIES.get(rowKindOf(pending.row))!;
+    row[TransferRowWord.kind] = rowKind | (pending.row[TransferRowWord.kind]! & 0xffff_0000);
     if (this.#timestamp < pending.deadline) this.#timestamp = pending.deadline;
     this.#stamp(row, this.#newTimestamp(), u64At(pending.row, TransferWord.timestamp));
     this.#bookResolution(row, pending, 0, true);
@@ -332,19 +332,20 @@ export class WriteBatchMaker {
    * unit has decided as it was told.
    */
   #passOn(row: Uint32Array, kind: number): void {
-    const leg = rowKindOf(row);
-    if (leg === RowKind.debitSide || leg === RowKind.debitSideExpiry) {
+    const rowKind = rowKindOf(row);
+    if (rowKind === RowKind.debitSide || rowKind === RowKind.debitSideExpiry) {
       const told = row.slice();
       putU64(told, TransferWord.timestamp, rowTimestamp(row));
       this.#crossings.add(told, kind);
     }
-    if (leg === RowKind.creditSide || leg === RowKind.creditSideExpiry) this.#crossings.decide(row);
+    if (rowKind === RowKind.creditSide || rowKind === RowKind.creditSideExpiry)
+      this.#crossings.decide(row);
   }
 
   #bookResolution(row: Uint32Array, pending: OpenPending, posted: number, reopens: boolean): void {
-    const leg = rowKindOf(pending.row);
-    const debit = leg === RowKind.creditSide ? 0 : this.accounts.handleOf(row.subarray(4, 8));
-    const credit = leg === RowKind.debitSide ? 0 : this.accounts.handleOf(row.subarray(8, 12));
+    const rowKind = rowKindOf(pending.row);
+    const debit = rowKind === RowKind.creditSide ? 0 : this.accounts.handleOf(row.subarray(4, 8));
+    const credit = rowKind === RowKind.debitSide ? 0 : this.accounts.handleOf(row.subarray(8, 12));
     const flags = pending.row[TransferWord.codeAndFlags]! >>> 16;
     if (reopens && (flags & TransferFlag.closingDebit) !== 0) {
       this.accounts.setClosed(debit, false);

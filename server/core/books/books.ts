@@ -65,7 +65,7 @@ export interface Books {
    * posting links to the account's previous one. From before the archive cut-off, only postings
    * that are exempt from deletion for this account are returned.
    */
-  accountTransfers(query: AccountTransfersQuery): Uint32Array[];
+  accountTransfers(query: AccountRowsQuery): Uint32Array[];
   /**
    * Returns up to `limit` stored transfers of all kinds, by time of booking. While archiving
    * deletes rows, a scan that reaches into the archived period may also return rows that don't
@@ -192,7 +192,7 @@ export interface HistoryBalances {
   readonly balances: Uint32Array;
 }
 
-export interface AccountTransfersQuery {
+export interface AccountRowsQuery {
   /**
    * Time of booking of the newest posting to consider. Each posting links to the account's previous
    * one, and the query follows those links from here. 0 if the account has no postings.

@@ -35,7 +35,7 @@ export function describeRowReads(name: string, make: () => BooksUnderTest): void
     /** All rows, with their pending states after the last write batch. */
     let rows: Uint32Array[];
     let history: Uint32Array[];
-    let burnt: Uint32Array[];
+    let failedIds: Uint32Array[];
     beforeEach(async () => {
       host = make();
       books = host.open(UNIT);
@@ -43,12 +43,12 @@ export function describeRowReads(name: string, make: () => BooksUnderTest): void
       await commit(books, maker.next({ accounts: 12 }));
       const made: Uint32Array[] = [];
       history = [];
-      burnt = [];
+      failedIds = [];
       for (let part = 0; part < 3; part++) {
-        const batch = maker.next({ transfers: COUNT / 3, burnt: 5 });
+        const batch = maker.next({ transfers: COUNT / 3, failedIds: 5 });
         made.push(...split(batch.transfers, TRANSFER_ROW_WORDS));
         history.push(...split(batch.history, HISTORY_ROW_WORDS));
-        burnt.push(...split(batch.failedIds, FAILED_ID_ROW_WORDS));
+        failedIds.push(...split(batch.failedIds, FAILED_ID_ROW_WORDS));
         await commit(books, batch);
       }
       rows = made.map((row) => maker.withState(row));
@@ -56,8 +56,8 @@ export function describeRowReads(name: string, make: () => BooksUnderTest): void
     afterEach(() => host.dispose());
 
     test('cover every row kind and every pending state here', () => {
-      const legs = new Set(rows.map(rowKindOf));
-      expect(legs).toEqual(new Set(Object.values(RowKind)));
+      const rowKinds = new Set(rows.map(rowKindOf));
+      expect(rowKinds).toEqual(new Set(Object.values(RowKind)));
       const states = new Set(rows.map((row) => row[TransferRowWord.pendingState]));
       expect(states).toEqual(new Set(Object.values(PendingState)));
     });
@@ -186,7 +186,7 @@ export function describeRowReads(name: string, make: () => BooksUnderTest): void
     });
 
     test('return their ids in slices, failed ones too, ascending', () => {
-      const taken = [...rows.filter((row) => hasOwnId(row)), ...burnt].map((row) =>
+      const taken = [...rows.filter((row) => hasOwnId(row)), ...failedIds].map((row) =>
         row.slice(0, 4),
       );
       const ascending = taken.sort((a, b) => (idNumber(a) < idNumber(b) ? -1 : 1));
@@ -240,8 +240,8 @@ function rowKindOf(row: Uint32Array): number {
 }
 
 function isTransfer(row: Uint32Array): boolean {
-  const legs: number[] = [RowKind.both, RowKind.debitSide, RowKind.creditSide];
-  return legs.includes(rowKindOf(row));
+  const rowKinds: number[] = [RowKind.both, RowKind.debitSide, RowKind.creditSide];
+  return rowKinds.includes(rowKindOf(row));
 }
 
 /** The far side of a post or void has no id of its own, because the id belongs to its home unit. */

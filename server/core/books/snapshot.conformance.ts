@@ -90,7 +90,7 @@ export function describeSnapshots(name: string, make: () => BooksUnderTest): voi
       await batch(source, writeBatches);
       await batch(target, writeBatches.slice(0, 1));
       await copy('own');
-      const more = maker.next({ accounts: 3, transfers: 200, burnt: 2 });
+      const more = maker.next({ accounts: 3, transfers: 200, failedIds: 2 });
       await batch(source, [more]);
       await batch(target, [more]);
       await expectEqual();
@@ -294,7 +294,7 @@ export function describeSnapshots(name: string, make: () => BooksUnderTest): voi
           fc.record({
             accounts: fc.nat(20),
             transfers: fc.nat(150),
-            burnt: fc.nat(3),
+            failedIds: fc.nat(3),
           }),
           { minLength: 1, maxLength: 5 },
         ),
@@ -363,9 +363,9 @@ async function readOut(
 export function someWriteBatches(maker: WriteBatchMaker): WriteBatch[] {
   const slots = Uint16Array.from({ length: SLOT_COUNT }, (_, slot) => slot % 3);
   return [
-    { ...maker.next({ accounts: 40, transfers: 300, burnt: 2 }), slots },
+    { ...maker.next({ accounts: 40, transfers: 300, failedIds: 2 }), slots },
     { ...maker.next({ accounts: 10, transfers: 1_900 }), membership: Uint8Array.of(9, 8, 7) },
-    maker.next({ transfers: 700, burnt: 3 }),
+    maker.next({ transfers: 700, failedIds: 3 }),
     maker.next({ accounts: 1, transfers: 1 }),
     maker.next({ transfers: 250 }),
   ];

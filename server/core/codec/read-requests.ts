@@ -17,17 +17,17 @@ import {
 import { NOTE_CHARACTERS_MAX } from '../../../proto/note.ts';
 import { NOTED_ROWS_MAX, READ_ROWS_MAX, STATEMENTS_MAX } from '../limits.ts';
 import type {
-  AccountQuery,
+  AccountFilter,
   AccountsRequest,
   AccountTransfersRequest,
   AmountBounds,
-  TransferQuery,
+  TransferFilter,
 } from '../reads/query.ts';
 import { TIMESTAMP_MAX } from '../reads/source.ts';
 import { decodeRequest } from './messages.ts';
 import { checkText } from './note.ts';
 import { invalid, ProtoReader } from './reader.ts';
-import { u128Of, wordsOf } from './values.ts';
+import { u128Of, wireWords } from './values.ts';
 
 /**
  * Decodes the requests of the read API. A filter that nothing can match is refused, because its
@@ -79,7 +79,7 @@ export function decodeStatements(bytes: Uint8Array): DecodedStatements {
   );
   const shared = accountTransfersOf({ ...query, limit });
   const queries = accountIds.map((id, i) => {
-    const accountId = wordsOf(id, `account_ids[${i}]`);
+    const accountId = wireWords(id, `account_ids[${i}]`);
     // An account sharded over all units would have to ask each of them for hundreds of rows.
     if (isSpreadId(accountId, 0))
       throw invalid(`account_ids[${i}]: is spread, must be read by GetAccountTransfers`);
@@ -91,7 +91,7 @@ export function decodeStatements(bytes: Uint8Array): DecodedStatements {
 export function decodeAccountBalance(bytes: Uint8Array): DecodedBalanceQuery {
   const { accountId, timestamp } = decodeRequest(GetAccountBalanceRequestSchema, bytes);
   checkTimestamp('timestamp', timestamp);
-  return { accountId: wordsOf(accountId, 'account_id'), timestamp };
+  return { accountId: wireWords(accountId, 'account_id'), timestamp };
 }
 
 export function decodeQueryAccounts(bytes: Uint8Array): AccountsRequest {
@@ -107,7 +107,7 @@ export function decodeQueryAccounts(bytes: Uint8Array): AccountsRequest {
   };
 }
 
-export function decodeQueryTransfers(bytes: Uint8Array): TransferQuery {
+export function decodeQueryTransfers(bytes: Uint8Array): TransferFilter {
   const request = decodeRequest(QueryTransfersRequestSchema, bytes);
   return {
     ...queryOf(request),
@@ -135,7 +135,7 @@ function accountTransfersOf(request: GetAccountTransfersRequest): AccountTransfe
   if (request.blocks && request.balances) throw invalid('blocks: excludes balances');
   return {
     ...queryOf(request),
-    accountId: wordsOf(request.accountId, 'account_id'),
+    accountId: wireWords(request.accountId, 'account_id'),
     balances: request.balances,
     ...amountsOf(request),
     ...(request.blocks && { blocks: true }),
@@ -161,7 +161,7 @@ function amountsOf({
 
 type Query = GetAccountTransfersRequest | QueryAccountsRequest | QueryTransfersRequest;
 
-function queryOf(request: Query): AccountQuery {
+function queryOf(request: Query): AccountFilter {
   const { fromTimestamp, reversed, limit, pageToken, ifCode } = request;
   const { ifUserData128, ifUserData64, ifUserData32 } = request;
   const toTimestamp = request.toTimestamp || TIMESTAMP_MAX;

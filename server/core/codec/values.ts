@@ -6,11 +6,11 @@ import { invalid } from './reader.ts';
  * the error message.
  */
 export function u128Of(bytes: Uint8Array, name: string): bigint {
-  return toBigInt(wordsOf(bytes, name), 0);
+  return toBigInt(wireWords(bytes, name), 0);
 }
 
 /** Decodes at most 16 big-endian bytes into 4 u32 words, lowest first. */
-export function wordsOf(bytes: Uint8Array, name: string): Uint32Array {
+export function wireWords(bytes: Uint8Array, name: string): Uint32Array {
   if (bytes.length > 16) throw invalid(`${name}: ${bytes.length} bytes, at most 16`);
   const words = new Uint32Array(4);
   bytes.forEach((byte, at) => {
@@ -21,7 +21,7 @@ export function wordsOf(bytes: Uint8Array, name: string): Uint32Array {
 }
 
 /** Encodes a number as big-endian bytes without leading zeros. */
-export function bytesOf(value: bigint): Buffer {
+export function wireBytes(value: bigint): Buffer {
   const hex = value === 0n ? '' : value.toString(16);
   return Buffer.from(hex.length % 2 === 0 ? hex : `0${hex}`, 'hex');
 }

@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import { accountOf, getWords, packAccounts } from '../../../ledger/testing/records.ts';
 import { READ_ROWS_MAX } from '../limits.ts';
 import type { RouterDone } from '../peers/router.ts';
-import { AccountCodes } from './account-codes.ts';
+import { CodeLookup } from './account-codes.ts';
 import type { GatewayContext } from './context.ts';
 
 /** In these units each account but number 0 exists, and has its number as its code. */
@@ -32,7 +32,7 @@ it('asks for each account once, in its unit, and in batches that a unit takes', 
   const { context, asked, waiting } = fakeUnits();
   const accounts = [{ unit: 1, accountId: 9_000n }, ...MANY, MANY[5]!];
   const told: unknown[] = [];
-  new AccountCodes(context, accounts, (codeOf) => told.push(accounts.map(codeOf)));
+  new CodeLookup(context, accounts, (codeOf) => told.push(accounts.map(codeOf)));
   for (const answer of waiting) answer();
   expect(asked).toEqual([
     [1, 1],
@@ -44,7 +44,7 @@ it('asks for each account once, in its unit, and in batches that a unit takes', 
 
 it('cancels a later batch too', () => {
   const { context, waiting } = fakeUnits();
-  const lookup = new AccountCodes(context, MANY, () => {});
+  const lookup = new CodeLookup(context, MANY, () => {});
   [...waiting][0]!();
   expect(waiting.size).toBe(1);
   lookup.cancel();

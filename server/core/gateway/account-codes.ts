@@ -1,4 +1,4 @@
-import { type Settlement, u128At } from '../../../ledger/books/settle-cut.ts';
+import { type CutAdjustment, u128At } from '../../../ledger/books/settle-cut.ts';
 import { codeOf } from '../../../ledger/fields.ts';
 import { AccountWord, RECORD_WORDS } from '../../../ledger/layout.ts';
 import { u128Words } from '../../../ledger/u128.ts';
@@ -8,7 +8,7 @@ import type { SentRequest } from '../peers/router.ts';
 import type { RequestHandle } from './api.ts';
 import type { GatewayContext } from './context.ts';
 
-type Account = Pick<Settlement, 'unit' | 'accountId'>;
+type Account = Pick<CutAdjustment, 'unit' | 'accountId'>;
 type Done = (codeOf: (account: Account) => number | undefined) => void;
 
 /**
@@ -17,7 +17,7 @@ type Done = (codeOf: (account: Account) => number | undefined) => void;
  * account is read in the unit given with it, because an account sharded over all units may not
  * exist in the others yet. Without accounts, `done` is called at once.
  */
-export class AccountCodes implements RequestHandle {
+export class CodeLookup implements RequestHandle {
   readonly #context: GatewayContext;
   readonly #done: Done;
   readonly #codes = new Map<bigint, number>();

@@ -1,6 +1,6 @@
-import type { TrialBalance } from '../../../ledger/books/trial-balance.ts';
+import type { TrialSums } from '../../../ledger/books/trial-balance.ts';
 import type { EvenkeelError } from '../error.ts';
-import type { AccountsRequest, AccountTransfersRequest, TransferQuery } from '../reads/query.ts';
+import type { AccountsRequest, AccountTransfersRequest, TransferFilter } from '../reads/query.ts';
 
 /**
  * The ledger's API as the gRPC services see it: packed events go in, and packed results come out in
@@ -90,7 +90,7 @@ export interface Gateway {
    * Reads a page of the transfer rows (TRANSFER_ROW_WORDS) that match the query, from all units or
    * from the one that it names. Linearizable.
    */
-  queryTransfers(query: TransferQuery, done: PageDone): RequestHandle;
+  queryTransfers(query: TransferFilter, done: PageDone): RequestHandle;
   /**
    * Reads the remittance information (notes) of stored transfers. It checks no access rights,
    * because `rows` come from an earlier, authorized read. Fails with `unavailable` after
@@ -200,28 +200,28 @@ export interface ErasureResult {
   readonly ledgers: readonly number[];
 }
 
-export type ErasureDone = Done<readonly ErasureResult[]>;
+export type ErasureDone = Callback<readonly ErasureResult[]>;
 
 /**
  * For each transfer of a read's result, its packed remittance information (note), or else its
  * pending transfer's, or null if there is none.
  */
 export type RowNotes = readonly (Uint32Array | null)[];
-export type NotesDone = Done<RowNotes>;
+export type NotesDone = Callback<RowNotes>;
 
 /**
  * The completion callback of a gateway request. With an error, the answer is usually empty or null.
  */
-export type Done<Answer> = (error: EvenkeelError | null, answer: Answer) => void;
-export type TrialBalanceDone = Done<TrialBalance | null>;
-export type GatewayDone = Done<Uint32Array>;
+export type Callback<Answer> = (error: EvenkeelError | null, answer: Answer) => void;
+export type TrialBalanceDone = Callback<TrialSums | null>;
+export type GatewayDone = Callback<Uint32Array>;
 /**
  * For a request that combines independent transfers, reports the indexes of those that have ended
  * before the rest. `results` is laid out for the whole request. The request's final outcome, even
  * an error, does not apply to them.
  */
 export type EarlyResults = (ended: readonly number[], results: Uint32Array) => void;
-export type StatementsDone = Done<readonly StatementPage[]>;
+export type StatementsDone = Callback<readonly StatementPage[]>;
 /**
  * The completion callback of a paged read. `nextPageToken` requests the next page, and is empty
  * after the last one.

@@ -19,9 +19,9 @@ import {
   isReservedWord,
 } from '../../../proto/bank/ids.ts';
 import {
+  type BankTransferFields,
   hasOpenForm,
   isBanksTransfer,
-  type TransferFields,
 } from '../../../proto/bank/transfers.ts';
 import { isLimitId, LIMIT_WORD, limitAccountId } from '../../../proto/statement.ts';
 import { isBarred, type Rights } from '../access/rights.ts';
@@ -124,7 +124,7 @@ export function eventsToLookUp(records: Uint32Array, count: number): number[] {
 export function transferFieldsAt(
   records: Uint32Array,
   at = 0,
-): TransferFields & { readonly id: bigint } {
+): BankTransferFields & { readonly id: bigint } {
   return {
     id: toBigInt(records, at + TransferWord.id),
     debitAccountId: toBigInt(records, at + TransferWord.debitAccountId),

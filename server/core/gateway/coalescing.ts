@@ -159,7 +159,7 @@ export function pickResults(
  * Whether a request of independent transfers failed because of just one of them, before any was
  * begun. They must then be resent one by one, so that only that one fails.
  */
-export function isAboutOne(error: EvenkeelError | null): boolean {
+export function isCausedByOne(error: EvenkeelError | null): boolean {
   return error?.code === 'unknown_ledger';
 }
 
@@ -172,7 +172,7 @@ export function countEnded(
   error: EvenkeelError | null,
   results: Uint32Array,
 ): number {
-  if (error !== null) return isAboutOne(error) ? 0 : count;
+  if (error !== null) return isCausedByOne(error) ? 0 : count;
   let ended = 0;
   for (let i = 0; i < count; i += 1) if (hasResult(results, count, i)) ended += 1;
   return ended;

@@ -2,7 +2,7 @@ import type { CrossingReport } from '../reads/crossing-report.ts';
 import { SequenceRuns } from '../reads/sequence-runs.ts';
 
 /** One unit's log position in a consistent snapshot of all units (cut). */
-export interface UnitCut {
+export interface CutPosition {
   /** Index of the unit's last log entry that the cross-unit snapshot includes. */
   readonly index: number;
   /**
@@ -35,7 +35,7 @@ interface LogPosition {
  * any unit. So the cut lies within the reports, and includes all causes of what the units did
  * before they began recording.
  */
-export function consistentCut(reports: readonly CrossingReport[]): UnitCut[] {
+export function consistentCut(reports: readonly CrossingReport[]): CutPosition[] {
   const ends = reports.map(({ index }) => index);
   const has = ({ unit, index }: LogPosition) => index <= ends[unit - 1]!;
   const links = causesAndEffects(reports).sort((a, b) => b.effect.index - a.effect.index);

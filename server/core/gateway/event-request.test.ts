@@ -95,7 +95,7 @@ function start(
     slab: new Slab(),
     unitOf: (words, offset) => Math.max(1, Math.floor(words[offset]! / 100) % 10),
     units: () => units,
-    partBytesMax,
+    inFlightBytesMax: partBytesMax,
     nowMs: () => clock.nowMs,
     random: () => 0,
     later: (dueMs, callback) => {

@@ -20,14 +20,14 @@ import { ReplyOutcome } from '../peers/messages.ts';
 import { AccountCompletion } from './account-completion.ts';
 import type { GatewayDone, RequestHandle } from './api.ts';
 import type { GatewayContext } from './context.ts';
+import { fillAccounts } from './fill-accounts.ts';
 import { findHomes } from './find-homes.ts';
-import { nameAccounts } from './name-accounts.ts';
 import { compareRepeatedNotes } from './repeated-notes.ts';
 import { RequestOrder } from './request-order.ts';
 import { readMissingBalances } from './result-lookups.ts';
 import { RetryState } from './retry-state.ts';
 import { RoundSchedule } from './round-schedule.ts';
-import { chainEnd, type EventKind, isLinked, Routing } from './routing.ts';
+import { type CreateKind, chainEnd, isLinked, Routing } from './routing.ts';
 import { SendPacer } from './send-pacer.ts';
 import { SubBatchPacker } from './sub-batch-packer.ts';
 
@@ -74,7 +74,7 @@ export class EventRequest implements RequestHandle {
    */
   #state: 'idle' | 'inRound' | 'completing' | 'ended' = 'idle';
   readonly #context: GatewayContext;
-  readonly #kind: EventKind;
+  readonly #kind: CreateKind;
   readonly #records: Uint32Array;
   readonly #count: number;
   readonly #done: GatewayDone;
@@ -122,7 +122,7 @@ export class EventRequest implements RequestHandle {
 
   constructor(
     context: GatewayContext,
-    kind: EventKind,
+    kind: CreateKind,
     records: Uint32Array,
     count: number,
     balances: boolean,
@@ -246,7 +246,7 @@ export class EventRequest implements RequestHandle {
     this.#awaited += 1;
     const events = chains.flatMap(eventsOf);
     const { searched } = this.#retries;
-    nameAccounts(this.#context, this.#records, events, searched, keep, (early, ambiguous) => {
+    fillAccounts(this.#context, this.#records, events, searched, keep, (early, ambiguous) => {
       if (this.#state === 'ended') return;
       for (const lookup of lookups) this.#sent.delete(lookup);
       const [waits, refused] = [new Set(early), new Set(ambiguous)];
@@ -272,8 +272,8 @@ export class EventRequest implements RequestHandle {
     const lookups = findHomes(this.#context, this.#records, events, (homes) => {
       for (const lookup of lookups) this.#sent.delete(lookup);
       const groups = new Map<number, Group>();
-      for (const [i, { unit, holds }] of homes.entries()) {
-        if (holds.length > 1) this.#refuseAmbiguous(events[i]!, 0);
+      for (const [i, { unit, matches }] of homes.entries()) {
+        if (matches.length > 1) this.#refuseAmbiguous(events[i]!, 0);
         else this.#addToGroup(groups, events[i]!, unit, false);
       }
       this.#sendAll(groups);

@@ -24,7 +24,7 @@ export interface ResolutionTarget {
    * The pending transfers that the event may refer to, if different transfers share its pending id.
    * Otherwise empty.
    */
-  readonly holds: readonly UnitRow[];
+  readonly matches: readonly UnitRow[];
 }
 
 /**
@@ -46,11 +46,11 @@ export function findHomes(
   const idsAt = (word: number): Uint32Array =>
     concat(events.map((event) => records.subarray(event * RECORD_WORDS + word).subarray(0, 4)));
   const homeOf = (i: number, sides: readonly UnitRow[] = []): ResolutionTarget => {
-    const holds = holdsAmong(homesOf(sides), records, events[i]! * RECORD_WORDS, own.unitOf(i));
+    const matches = matchesAmong(homesOf(sides), records, events[i]! * RECORD_WORDS, own.unitOf(i));
     // If no unit knows either id, any unit gives the same result. But older rules record the failed
     // id only in the unit that is asked, so it must always be the same unit.
-    const unit = own.unitOf(i) || holds[0]?.unit || pending.unitOf(i) || units[0]!;
-    return { unit, failedIdsIn: own.failedIdsIn(i), isPendingKnown: pending.isKnown(i), holds };
+    const unit = own.unitOf(i) || matches[0]?.unit || pending.unitOf(i) || units[0]!;
+    return { unit, failedIdsIn: own.failedIdsIn(i), isPendingKnown: pending.isKnown(i), matches };
   };
   const ask = (unit: number, word: number, located: IdLocations): RequestHandle =>
     context.router.request(unit, RequestKind.locateTransfers, idsAt(word), (_outcome, reply) => {
@@ -76,7 +76,7 @@ export function findHomes(
  * another transfer's payer. If the post or void is a retry, `ownUnit` is the unit that already has
  * it, and a match there wins.
  */
-function holdsAmong(
+function matchesAmong(
   homes: readonly UnitRow[],
   records: Uint32Array,
   at: number,
@@ -84,14 +84,14 @@ function holdsAmong(
 ): UnitRow[] {
   const fits = (row: Uint32Array, word: number): boolean =>
     isZero(records, at + word) || equal(records, at + word, row, word);
-  const holds = homes.filter(
+  const matches = homes.filter(
     ({ row }) =>
       isPending(row) &&
       fits(row, TransferWord.debitAccountId) &&
       fits(row, TransferWord.creditAccountId),
   );
-  const repeated = holds.filter(({ unit }) => unit === ownUnit);
-  return repeated.length > 0 ? repeated : holds;
+  const repeated = matches.filter(({ unit }) => unit === ownUnit);
+  return repeated.length > 0 ? repeated : matches;
 }
 
 /** Merges the units' responses about where some transfer ids are stored. */

@@ -3,7 +3,7 @@ import { codedError, EvenkeelError } from '../error.ts';
 import type { LedgerDefinition } from '../topology.ts';
 import type { RequestHandle } from './api.ts';
 import type { Ledgers } from './ledgers.ts';
-import type { EventKind } from './routing.ts';
+import type { CreateKind } from './routing.ts';
 
 export type KnowsLedger = (ledger: number) => boolean;
 
@@ -77,7 +77,7 @@ export class LedgerCheck {
  * is left to the state machine, which has statuses for it.
  */
 export function unknownLedger(
-  kind: EventKind,
+  kind: CreateKind,
   records: Uint32Array,
   count: number,
   knows: KnowsLedger,

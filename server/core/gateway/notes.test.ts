@@ -28,7 +28,7 @@ import { field } from '../books/notes.fixture.ts';
 import { rowsOf } from '../codec/read-responses.ts';
 import type { EvenkeelError } from '../error.ts';
 import { packTransferQuery } from '../reads/filter.ts';
-import type { TransferQuery } from '../reads/query.ts';
+import type { TransferFilter } from '../reads/query.ts';
 import { TIMESTAMP_MAX } from '../reads/source.ts';
 import { concat } from '../words.ts';
 import {
@@ -106,7 +106,7 @@ function erase(cluster: BareCluster, ids: readonly bigint[], how = {}): number[]
   return results.map(({ status }) => status);
 }
 
-function search(cluster: BareCluster, reference: string, more: Partial<TransferQuery> = {}) {
+function search(cluster: BareCluster, reference: string, more: Partial<TransferFilter> = {}) {
   const range = { fromTimestamp: 0n, toTimestamp: TIMESTAMP_MAX, reversed: false, limit: 3 };
   const filter = packTransferQuery({ ...range, reference: Buffer.from(reference), ...more });
   const found: Uint32Array[] = [];
@@ -283,7 +283,7 @@ it('refills a page of a search, so that its length reveals no hidden transfer', 
   // The notes of both chains lie in unit 1, which has no account of their second members.
   book(cluster, { id: 1n, flags: linked }, { id: 2n, debit: B, credit: C, note: 'x' });
   const grant = { ...unlimitedGrant('cards', 'reader'), ledger: 1, codes: [{ first: 7, last: 7 }] };
-  const queryTransfers = (query: TransferQuery, done: PageDone): RequestHandle => {
+  const queryTransfers = (query: TransferFilter, done: PageDone): RequestHandle => {
     const page = { filter: packTransferQuery(query), token: query.pageToken ?? new Uint8Array(0) };
     return readQueryPage(cluster.context, 'transfers', page, done);
   };

@@ -5,7 +5,7 @@
 import { readFileSync } from 'node:fs';
 import { brotliDecompressSync } from 'node:zlib';
 import { describe, expect, it } from 'vitest';
-import type { TrialBalance } from '../../../ledger/books/trial-balance.ts';
+import type { TrialSums } from '../../../ledger/books/trial-balance.ts';
 import { CrossingKind, RuleVersion } from '../../../ledger/layout.ts';
 import {
   AccountBit,
@@ -91,7 +91,7 @@ describe('a crossing that is open when the rules rise ends as in the model', () 
 it.each(CASES)('a cut counts %s of older rules whole or not at all', (name, kind, ...fields) => {
   for (const moment of MOMENTS[name]!) {
     const cluster = replay(1, moment, (unit) => unit.seal());
-    const cuts: (TrialBalance | null)[] = [];
+    const cuts: (TrialSums | null)[] = [];
     new TrialBalanceRequest(cluster.context, 1, (_, balance) => cuts.push(balance));
     cluster.runUntil(() => cuts.length > 0);
     const model = modelBefore();

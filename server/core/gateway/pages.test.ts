@@ -8,7 +8,7 @@ import {
   packAccountTransfers,
   packTransferQuery,
 } from '../reads/filter.ts';
-import type { AccountQuery, AccountsRequest } from '../reads/query.ts';
+import type { AccountFilter, AccountsRequest } from '../reads/query.ts';
 import { rowKindOf, rowTimestampOf } from '../reads/row.ts';
 import { steps } from '../reads/testing/arbitrary.ts';
 import type { ModelUnit } from '../reads/testing/model.ts';
@@ -23,7 +23,7 @@ interface Page {
 
 function pageOf(
   units: readonly ModelUnit[],
-  query: AccountQuery,
+  query: AccountFilter,
   token: Uint8Array,
 ): Promise<Page> {
   return new Promise((resolve) => {

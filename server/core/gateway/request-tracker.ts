@@ -1,7 +1,7 @@
 import { invariant } from '../../../consensus/invariant.ts';
 import type { EvenkeelError } from '../error.ts';
 import { GATEWAY_BYTES_MAX, GATEWAY_REQUESTS_MAX } from '../limits.ts';
-import type { Done, RequestHandle } from './api.ts';
+import type { Callback, RequestHandle } from './api.ts';
 import { countEnded, hasResult } from './coalescing.ts';
 import type { OpenRequests } from './open-requests.ts';
 
@@ -50,7 +50,7 @@ export class RequestTracker {
    * Adds a new request to the counts of unanswered requests and bytes. It does not begin it: the
    * caller must call `run` on the result, or put it into `held` if it can't be routed yet.
    */
-  track<Answer>(arrival: Arrival<Answer>): TrackedRequest<Answer> {
+  track<Answer>(arrival: GatewayCall<Answer>): TrackedRequest<Answer> {
     this.requests += arrival.messages;
     this.bytes += arrival.bytes;
     return new TrackedRequest(arrival, this);
@@ -71,7 +71,7 @@ export class RequestTracker {
 }
 
 /** A client's read or write as it arrives at the gateway. */
-export interface Arrival<Answer> {
+export interface GatewayCall<Answer> {
   /** Size that counts towards the gateway's load. */
   readonly bytes: number;
   /**
@@ -81,9 +81,9 @@ export interface Arrival<Answer> {
   readonly messages: number;
   /** The empty answer that accompanies an error. */
   readonly none: Answer;
-  readonly done: Done<Answer>;
+  readonly done: Callback<Answer>;
   /** Starts the work, which ends by calling `finish`. Returns a handle if it can be cancelled. */
-  begin(finish: Done<Answer>, request: TrackedRequest<Answer>): RequestHandle | undefined;
+  begin(finish: Callback<Answer>, request: TrackedRequest<Answer>): RequestHandle | undefined;
 }
 
 /**
@@ -97,7 +97,7 @@ export class TrackedRequest<Answer> implements RequestHandle {
    * - `ended`: no longer counted as load. A late answer is ignored.
    */
   #state: 'waiting' | 'running' | 'ended' = 'waiting';
-  readonly #arrival: Arrival<Answer>;
+  readonly #arrival: GatewayCall<Answer>;
   readonly #tracker: RequestTracker;
   #work: RequestHandle | undefined;
   /**
@@ -113,7 +113,7 @@ export class TrackedRequest<Answer> implements RequestHandle {
    */
   #answeredEarly = 0;
 
-  constructor(arrival: Arrival<Answer>, tracker: RequestTracker) {
+  constructor(arrival: GatewayCall<Answer>, tracker: RequestTracker) {
     this.#arrival = arrival;
     this.#tracker = tracker;
     this.#openMessages = arrival.messages;
@@ -147,7 +147,7 @@ export class TrackedRequest<Answer> implements RequestHandle {
   }
 
   /** Ends the request and answers the client, unless the request has ended already. */
-  readonly finish: Done<Answer> = (error, answer) => {
+  readonly finish: Callback<Answer> = (error, answer) => {
     if (this.#state === 'ended') return;
     const { messages, done } = this.#arrival;
     // Only transfers arrive in several messages, so the answer then holds their results.

@@ -6,7 +6,7 @@ import { creditHome, debitHome, isSpreadId } from '../../../ledger/spread.ts';
 import { equal, isHighHalfMax, isZero } from '../../../ledger/u128.ts';
 import type { GatewayContext } from './context.ts';
 
-export type EventKind = 'accounts' | 'transfers';
+export type CreateKind = 'accounts' | 'transfers';
 
 /**
  * What earlier attempts to book a transfer or linked chain have revealed, and what affects the unit
@@ -39,7 +39,7 @@ export interface RouteFindings {
  */
 export class Routing {
   readonly #context: GatewayContext;
-  readonly #kind: EventKind;
+  readonly #kind: CreateKind;
   readonly #records: Uint32Array;
   /**
    * Whether the events that were last passed to `unitOf` must be sent as a linked chain that visits
@@ -47,7 +47,7 @@ export class Routing {
    */
   isOverUnits = false;
 
-  constructor(context: GatewayContext, kind: EventKind, records: Uint32Array) {
+  constructor(context: GatewayContext, kind: CreateKind, records: Uint32Array) {
     this.#context = context;
     this.#kind = kind;
     this.#records = records;

@@ -14,10 +14,10 @@ import { EvenkeelError } from '../error.ts';
 import { SCOPED_PAGES_MAX } from '../limits.ts';
 import { ArchivedError } from '../reads/archived.ts';
 import type {
-  AccountQuery,
+  AccountFilter,
   AccountsRequest,
   AccountTransfersRequest,
-  TransferQuery,
+  TransferFilter,
 } from '../reads/query.ts';
 import { concat } from '../words.ts';
 import {
@@ -291,12 +291,12 @@ export class ScopedGateway implements LedgerGateway {
     return this.#gateway.queryAccounts(this.#scoped(query), done);
   }
 
-  queryTransfers(query: TransferQuery, done: PageDone): RequestHandle {
+  queryTransfers(query: TransferFilter, done: PageDone): RequestHandle {
     const search = this.#search((error) => done(error, NO_WORDS, NO_TOKEN));
     // A unit returns a transfer unchecked if it has only its note, or if its server doesn't know
     // the other account yet. The page is then refilled after filtering, because a short page would
     // reveal that transfer.
-    const ask = (page: TransferQuery, kept: readonly Uint32Array[]): void => {
+    const ask = (page: TransferFilter, kept: readonly Uint32Array[]): void => {
       const found: PageDone = (error, rows, pageToken) =>
         this.#shown(search, rows, (shown) => {
           const all = [...kept, shown];
@@ -315,7 +315,7 @@ export class ScopedGateway implements LedgerGateway {
    * Adds the caller's read scope to a query, so that the units filter the rows. Filtering here
    * would reveal hidden rows through short pages and their tokens.
    */
-  #scoped<Query extends AccountQuery>(query: Query): Query {
+  #scoped<Query extends AccountFilter>(query: Query): Query {
     const { reads } = this.#rights;
     return reads.isAll ? query : { ...query, scope: reads };
   }

@@ -44,7 +44,7 @@ export class SendPacer {
   }
 
   #sendQueued(): void {
-    while (this.#state === 'unpaced' || this.#bytesInFlight < this.#context.partBytesMax) {
+    while (this.#state === 'unpaced' || this.#bytesInFlight < this.#context.inFlightBytesMax) {
       const next = this.#queue.shift();
       if (next === undefined) return;
       const sentMs = this.#context.nowMs();

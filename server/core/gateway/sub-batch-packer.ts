@@ -15,7 +15,7 @@ import { copyRecord } from '../../../ledger/words.ts';
 import { RequestNotes } from './noted-records.ts';
 import type { RequestOrder } from './request-order.ts';
 import type { RetryState } from './retry-state.ts';
-import type { EventKind } from './routing.ts';
+import type { CreateKind } from './routing.ts';
 import type { Slab } from './slab.ts';
 
 /**
@@ -36,7 +36,7 @@ export class SubBatchPacker {
   readonly #isTransfers: boolean;
   readonly #records: Uint32Array;
 
-  constructor(slab: Slab, kind: EventKind, records: Uint32Array, count: number) {
+  constructor(slab: Slab, kind: CreateKind, records: Uint32Array, count: number) {
     this.#slab = slab;
     this.#isTransfers = kind === 'transfers';
     this.#records = records;

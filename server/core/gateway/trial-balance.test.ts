@@ -59,7 +59,7 @@ function take(units: readonly FakeUnit[], epoch: number) {
     slab: new Slab(),
     unitOf: () => 1,
     units: () => units.map((_, i) => i + 1),
-    partBytesMax: Number.POSITIVE_INFINITY,
+    inFlightBytesMax: Number.POSITIVE_INFINITY,
     nowMs: () => 0,
     random: () => 0,
     later: () => {},

@@ -19,11 +19,11 @@ import { EventRequest } from './event-request.ts';
 import { type LedgerCheck, unknownLedger } from './ledger-check.ts';
 import { hasNotes, saltNotes } from './noted-records.ts';
 import type { TrackedRequest } from './request-tracker.ts';
-import type { EventKind } from './routing.ts';
+import type { CreateKind } from './routing.ts';
 
 /** A client's request to create accounts or transfers. */
 export interface ClientWrite {
-  readonly kind: EventKind;
+  readonly kind: CreateKind;
   /**
    * The packed accounts or transfers, followed by the transfers' remittance information, if any.
    */

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { votersOnly } from '../../../consensus/membership.ts';
 import { CAMPAIGN_REMOTE_MS, CAMPAIGN_STEP_MS } from '../limits.ts';
-import type { Group } from '../replication/group.ts';
+import type { RaftGroup } from '../replication/group.ts';
 import type { Topology } from '../topology.ts';
 import { CampaignOrder } from './campaign-order.ts';
 
@@ -37,7 +37,7 @@ function campaignsAfterMs(
     get leader() {
       return leader.id;
     },
-  } as unknown as Group;
+  } as unknown as RaftGroup;
   const order = new CampaignOrder();
   for (const id of down) order.serverDown(0, self, id, TOPOLOGY, [group]);
   for (let nowMs = 0; nowMs < 1_000; nowMs += 5) {
@@ -73,7 +73,7 @@ describe('the death of a leader', () => {
 
   it('concerns only the units that it led', () => {
     const raft = { membership: votersOnly([1, 2, 3]) };
-    const other = { unit: UNIT, raft, leader: 1 } as unknown as Group;
+    const other = { unit: UNIT, raft, leader: 1 } as unknown as RaftGroup;
     const order = new CampaignOrder();
     order.serverDown(0, 3, 2, TOPOLOGY, [other]);
     expect(order.due(1_000)).toEqual([]);

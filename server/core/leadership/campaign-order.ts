@@ -1,7 +1,7 @@
 import { votersOf } from '../../../consensus/membership.ts';
 import type { ServerId } from '../../../consensus/types.ts';
 import { CAMPAIGN_REMOTE_MS, CAMPAIGN_STEP_MS } from '../limits.ts';
-import type { Group } from '../replication/group.ts';
+import type { RaftGroup } from '../replication/group.ts';
 import { isRemote, preferredLeader, type Topology } from '../topology.ts';
 
 /**
@@ -11,7 +11,7 @@ import { isRemote, preferredLeader, type Topology } from '../topology.ts';
  */
 export class CampaignOrder {
   /** Scheduled campaigns, in the order of the groups. */
-  #waiting: { readonly group: Group; readonly dueMs: number }[] = [];
+  #waiting: { readonly group: RaftGroup; readonly dueMs: number }[] = [];
   #down: readonly ServerId[] = [];
 
   /**
@@ -23,7 +23,7 @@ export class CampaignOrder {
     self: ServerId,
     down: ServerId,
     topology: Topology,
-    groups: readonly Group[],
+    groups: readonly RaftGroup[],
   ): void {
     this.#down = [...this.#down.filter((id) => id !== down), down];
     for (const group of groups) {
@@ -47,7 +47,7 @@ export class CampaignOrder {
    * Removes the campaigns that are due, and returns those groups among them that still have no
    * leader.
    */
-  due(nowMs: number): Group[] {
+  due(nowMs: number): RaftGroup[] {
     if (this.#waiting.length === 0) return [];
     const due = this.#waiting.filter(({ dueMs }) => dueMs <= nowMs);
     this.#waiting = this.#waiting.filter(({ dueMs }) => dueMs > nowMs);

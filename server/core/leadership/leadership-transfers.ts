@@ -1,6 +1,6 @@
 import { invariant } from '../../../consensus/invariant.ts';
 import type { ServerId } from '../../../consensus/types.ts';
-import type { Group } from '../replication/group.ts';
+import type { RaftGroup } from '../replication/group.ts';
 
 /**
  * A local Raft replica, as seen by the code that moves leadership between servers. It belongs to a
@@ -8,7 +8,7 @@ import type { Group } from '../replication/group.ts';
  */
 export interface LedUnit {
   readonly unit: number;
-  readonly group: Group;
+  readonly group: RaftGroup;
   /** Whether no request is in flight that a change of leader would leave unanswered. */
   readonly isQuiet: boolean;
   /**

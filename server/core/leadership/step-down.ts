@@ -2,7 +2,7 @@ import { invariant } from '../../../consensus/invariant.ts';
 import { votes } from '../../../consensus/membership.ts';
 import type { ServerId } from '../../../consensus/types.ts';
 import { CAUGHT_UP_ENTRIES, STEP_DOWN_GIVE_UP_MS, UNHEALTHY_LEADERLESS_MS_MAX } from '../limits.ts';
-import type { Group } from '../replication/group.ts';
+import type { RaftGroup } from '../replication/group.ts';
 import type { LeadershipTransfers, LedUnit } from './leadership-transfers.ts';
 
 /**
@@ -52,7 +52,7 @@ export class StepDown {
     }
   }
 
-  #leaderlessMs({ unit, raft }: Group, nowMs: number): number {
+  #leaderlessMs({ unit, raft }: RaftGroup, nowMs: number): number {
     // Raft still names a leader that has gone silent, so the silence is measured here.
     if (raft.hearsLeader) this.#leaderlessSinceMs.delete(unit);
     else if (!this.#leaderlessSinceMs.has(unit)) this.#leaderlessSinceMs.set(unit, nowMs);
@@ -84,7 +84,7 @@ export class StepDown {
  * Returns the first of `servers` that is a caught-up voter. A leadership transfer must not wait for
  * a server that is far behind.
  */
-function firstCaughtUp(group: Group, servers: readonly ServerId[]): ServerId | undefined {
+function firstCaughtUp(group: RaftGroup, servers: readonly ServerId[]): ServerId | undefined {
   const { peers, lastIndex } = group.raft.status();
   return servers.find((server) => {
     const peer = peers.find(({ id }) => id === server);

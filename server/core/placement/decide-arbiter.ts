@@ -1,10 +1,10 @@
 import type { ServerId } from '../../../consensus/types.ts';
 import {
   type ArbiterSetting,
+  type FailureDomain,
   generationOf,
   holdersOf,
   isRemote,
-  type Survives,
   type Topology,
   zoneOfServer,
 } from '../topology.ts';
@@ -31,7 +31,7 @@ export function farServersOf(topology: Topology, city: string): ServerId[] {
  */
 export function withArbiter(
   situation: ClusterSituation,
-  survives: Survives,
+  survives: FailureDomain,
   url?: string,
 ): LayoutDecision {
   const current = situation.topology.layout?.arbiter;

@@ -1,5 +1,5 @@
 import { ZONES_MAX } from '../limits.ts';
-import { type Survives, type Topology, votersOfList, type Zone } from '../topology.ts';
+import { type FailureDomain, type Topology, votersOfList, type Zone } from '../topology.ts';
 import { withArbiter } from './decide-arbiter.ts';
 import { type ClusterSituation, type LayoutDecision, refusal, unknownZone } from './decision.ts';
 import { Planner } from './planner.ts';
@@ -74,7 +74,7 @@ export function removeZone(situation: ClusterSituation, zone: string): LayoutDec
  */
 export function survive(
   situation: ClusterSituation,
-  survives: Survives,
+  survives: FailureDomain,
   url?: string,
 ): LayoutDecision {
   const { survives: current = 'zone', arbiter } = situation.topology.layout ?? {};
@@ -99,7 +99,7 @@ export function survive(
  */
 function silentCity(
   { topology, siteOf, isHeard }: ClusterSituation,
-  survives: Survives,
+  survives: FailureDomain,
 ): LayoutRefusal | null {
   const cityOf = ({ id }: { id: number }) => siteOf(id)!.city;
   const heard = topology.servers.filter(({ id }) => isHeard(id)).map(cityOf);

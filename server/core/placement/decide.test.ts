@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { placementOf, type Topology } from '../topology.ts';
 import { decide } from './decide.ts';
-import { isRefusal } from './decision.ts';
+import { isLayoutRefusal } from './decision.ts';
 import { removalRefusal } from './removal.ts';
 import { type LayoutChange, layoutRequestProblem } from './request.ts';
 import { revised } from './revision.ts';
@@ -33,7 +33,7 @@ function answerTo(
   full: number[] = [],
 ): string {
   const decision = decide(situationOf(topology, silent, full), change);
-  return isRefusal(decision) ? decision.code : 'done';
+  return isLayoutRefusal(decision) ? decision.code : 'done';
 }
 
 describe('a change of the layout', () => {

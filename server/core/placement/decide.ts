@@ -7,7 +7,7 @@ import { balance, moveUnit, placeUnit, setKeepers } from './decide-units.ts';
 import { addZone, removeZone, setZone, survive } from './decide-zones.ts';
 import type { ClusterSituation, LayoutDecision } from './decision.ts';
 import { targetOf } from './planner.ts';
-import type { LayoutChange, LayoutPlan } from './request.ts';
+import type { LayoutChange, LayoutSummary } from './request.ts';
 import type { LayoutRevision } from './revision.ts';
 
 /**
@@ -40,10 +40,10 @@ export function decide(situation: ClusterSituation, change: LayoutChange): Layou
  * Summarizes a change of replica placement for the operator: the units that move, and the servers
  * that will hold every unit (keepers).
  */
-export function planOf(
+export function layoutSummary(
   topology: Topology,
   { keepers, placements = [] }: LayoutRevision,
-): LayoutPlan {
+): LayoutSummary {
   const moves = placements.map((placement) => {
     const { unit } = placement;
     return { unit, from: placementOf(topology, unit)?.servers ?? [], to: targetOf(placement) };

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { holdersOf, type Topology } from '../topology.ts';
 import { decide } from './decide.ts';
-import { isRefusal } from './decision.ts';
+import { isLayoutRefusal } from './decision.ts';
 import { chooseKeepers } from './keepers.ts';
 import { removalRefusal } from './removal.ts';
 import type { LayoutChange } from './request.ts';
@@ -16,7 +16,7 @@ const keepers = (...ids: number[]) => ({ change: 'setKeepers', keepers: ids }) a
 function changed(start: Topology, ...changes: readonly LayoutChange[]): Topology {
   return changes.reduce((topology, change) => {
     const decision = decide(situationOf(topology), change);
-    if (isRefusal(decision)) throw new Error(decision.message);
+    if (isLayoutRefusal(decision)) throw new Error(decision.message);
     return arrived(revised(topology, decision));
   }, start);
 }

@@ -2,8 +2,8 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { ServerId } from '../../../consensus/types.ts';
 import { preferredLeader, sitesOf, type Topology, votersOfList } from '../topology.ts';
-import { decide, planOf } from './decide.ts';
-import { isRefusal } from './decision.ts';
+import { decide, layoutSummary } from './decide.ts';
+import { isLayoutRefusal } from './decision.ts';
 import { without } from './lists.ts';
 import { Planner, targetOf } from './planner.ts';
 import { revised } from './revision.ts';
@@ -128,7 +128,7 @@ it('reaches any plan by safe moves of single replicas, and then plans nothing mo
             );
         }
         const again = decide(situationOf(done), { change: 'balance' });
-        expect(isRefusal(again) || planOf(done, again).moves).toEqual([]);
+        expect(isLayoutRefusal(again) || layoutSummary(done, again).moves).toEqual([]);
       },
     ),
     { numRuns: 60 },

@@ -1,11 +1,11 @@
 import type { ServerId } from '../../../consensus/types.ts';
 import {
+  type FailureDomain,
   type Placement,
   placementOf,
   preferredLeader,
   REPLICAS_BY_DEFAULT,
   type SiteOf,
-  type Survives,
   type Topology,
 } from '../topology.ts';
 import { best } from './best.ts';
@@ -33,7 +33,7 @@ export class Planner {
   readonly #topology: Topology;
   readonly #siteOf: SiteOf;
   readonly #isAvailable: (server: ServerId) => boolean;
-  readonly #survives: Survives;
+  readonly #survives: FailureDomain;
   /** The number of replicas on each server in the plan so far. */
   readonly #load = new Map<ServerId, number>();
   /**

@@ -7,7 +7,7 @@ import {
   LEADER_WEIGHT_MAX,
   ZONES_MAX,
 } from '../limits.ts';
-import { type Survives, ZONE_NAME } from '../topology.ts';
+import { type FailureDomain, ZONE_NAME } from '../topology.ts';
 
 /**
  * An operator's change of the zones, the placement of units' replicas, or the failure (zone or
@@ -37,7 +37,7 @@ export type LayoutChange =
   | { readonly change: 'placeUnit'; readonly unit: number; readonly zones: readonly string[] }
   | { readonly change: 'balance'; readonly copies?: number }
   | { readonly change: 'setKeepers'; readonly keepers: readonly ServerId[] }
-  | { readonly change: 'survive'; readonly survives: Survives; readonly arbiter?: string };
+  | { readonly change: 'survive'; readonly survives: FailureDomain; readonly arbiter?: string };
 
 export interface LayoutRequest {
   /**
@@ -84,12 +84,12 @@ export interface PlannedMove {
   readonly to: readonly ServerId[];
 }
 
-export interface LayoutPlan {
+export interface LayoutSummary {
   readonly moves: readonly PlannedMove[];
   readonly keepers: readonly ServerId[];
 }
 
-export type LayoutResponse = { readonly refusal: LayoutRefusal } | { readonly plan: LayoutPlan };
+export type LayoutResponse = { readonly refusal: LayoutRefusal } | { readonly plan: LayoutSummary };
 
 const ID_CHARS_MAX = 64;
 

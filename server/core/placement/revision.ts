@@ -1,5 +1,12 @@
 import type { ServerId } from '../../../consensus/types.ts';
-import type { ArbiterSetting, Layout, Placement, Survives, Topology, Zone } from '../topology.ts';
+import type {
+  ArbiterSetting,
+  FailureDomain,
+  Layout,
+  Placement,
+  Topology,
+  Zone,
+} from '../topology.ts';
 import { isSameOrder, isSameSet } from './lists.ts';
 
 /**
@@ -12,7 +19,7 @@ export interface LayoutRevision {
   readonly request?: string;
   readonly zones?: readonly Zone[];
   readonly copies?: number;
-  readonly survives?: Survives;
+  readonly survives?: FailureDomain;
   /** The new setting of the arbiter (tie-breaker bucket). Null removes the arbiter. */
   readonly arbiter?: ArbiterSetting | null;
   readonly keepers?: readonly ServerId[];

@@ -4,7 +4,7 @@ import {
   UNKNOWN_ZONE,
 } from '../../../consensus/quorum.ts';
 import type { ServerId } from '../../../consensus/types.ts';
-import type { Site, SiteOf, Survives } from '../topology.ts';
+import type { FailureDomain, ServerSite, SiteOf } from '../topology.ts';
 
 /**
  * Weight, in a placement's risk score, of a zone whose loss would stop the unit. With up to 5
@@ -17,7 +17,11 @@ const CITY_LOSS = 100;
  * Scores the failure risk of a unit on these servers; lower is better. Worst is a zone whose loss
  * would stop the unit, then such a city if commits must survive one, then two replicas in one zone.
  */
-export function riskOf(servers: readonly ServerId[], siteOf: SiteOf, survives: Survives): number {
+export function riskOf(
+  servers: readonly ServerId[],
+  siteOf: SiteOf,
+  survives: FailureDomain,
+): number {
   const zones = countsBy('zone', servers, siteOf);
   const cityLoss = survives === 'city' ? excessOf(countsBy('city', servers, siteOf)) : 0;
   const crowding = zones.reduce((sum, count) => sum + count * count, 0);
@@ -26,7 +30,7 @@ export function riskOf(servers: readonly ServerId[], siteOf: SiteOf, survives: S
 
 /** Whether these servers keep a majority after the loss of any one zone, or any one city. */
 export function outlivesLossOf(
-  lost: keyof Site,
+  lost: keyof ServerSite,
   servers: readonly ServerId[],
   siteOf: SiteOf,
 ): boolean {
@@ -34,7 +38,11 @@ export function outlivesLossOf(
 }
 
 /** Counts the distinct zones, or cities, of these servers. */
-export function countOf(what: keyof Site, servers: readonly ServerId[], siteOf: SiteOf): number {
+export function countOf(
+  what: keyof ServerSite,
+  servers: readonly ServerId[],
+  siteOf: SiteOf,
+): number {
   return countsBy(what, servers, siteOf).length;
 }
 
@@ -46,9 +54,9 @@ export function canCommit(
   voters: readonly ServerId[],
   isAnswering: (server: ServerId) => boolean,
   siteOf: SiteOf,
-  survives: Survives,
+  survives: FailureDomain,
 ): boolean {
-  const numberOf = (what: keyof Site) => (server: ServerId) => {
+  const numberOf = (what: keyof ServerSite) => (server: ServerId) => {
     const name = siteOf(server)?.[what];
     return name === undefined
       ? UNKNOWN_ZONE
@@ -61,7 +69,7 @@ export function canCommit(
   );
 }
 
-function countsBy(what: keyof Site, servers: readonly ServerId[], siteOf: SiteOf): number[] {
+function countsBy(what: keyof ServerSite, servers: readonly ServerId[], siteOf: SiteOf): number[] {
   const names: (string | undefined)[] = [];
   const counts: number[] = [];
   for (const server of servers) {

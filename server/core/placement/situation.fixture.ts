@@ -1,7 +1,7 @@
 import type { ServerId } from '../../../consensus/types.ts';
 import { sitesOf, type Topology } from '../topology.ts';
 import { decide } from './decide.ts';
-import { type ClusterSituation, isRefusal } from './decision.ts';
+import { type ClusterSituation, isLayoutRefusal } from './decision.ts';
 import type { LayoutChange } from './request.ts';
 import { afterMove, revised } from './revision.ts';
 
@@ -28,7 +28,7 @@ export function situationOf(
 /** Throws if the change is refused. */
 export function decided(topology: Topology, change: LayoutChange): Topology {
   const decision = decide(situationOf(topology), change);
-  if (isRefusal(decision)) throw new Error(decision.message);
+  if (isLayoutRefusal(decision)) throw new Error(decision.message);
   return revised(topology, decision);
 }
 

@@ -31,7 +31,7 @@ const FAULTS_NAMED = 5;
  * The prefix of one unit's Raft log that is kept when a surviving server founds a new cluster after
  * a disaster.
  */
-export interface UnitCut {
+export interface KeptPrefix {
   readonly unit: number;
   /** The index of the last log entry that is kept. */
   readonly index: number;
@@ -58,7 +58,7 @@ export interface UnitCut {
  * disaster, and what may be lost.
  */
 export interface PromotionCut {
-  readonly units: readonly UnitCut[];
+  readonly units: readonly KeptPrefix[];
   /**
    * After the disaster, clients must resend the writes that were acknowledged with this timestamp
    * (ns) or a later one, because those may be lost. It says nothing about imported records, whose
@@ -133,7 +133,7 @@ function applyIfSafe(unit: StoppedUnit, replay: CausalReplay): boolean {
   return true;
 }
 
-function cutOf({ unit, machine, log }: StoppedUnit, committedThrough: bigint): UnitCut {
+function cutOf({ unit, machine, log }: StoppedUnit, committedThrough: bigint): KeptPrefix {
   return {
     unit,
     index: machine.index,

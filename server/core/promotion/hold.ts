@@ -8,7 +8,7 @@ import {
   HOLD_STALL_MS,
   HOLD_STILL_ROUND_MS,
 } from '../limits.ts';
-import type { Group } from '../replication/group.ts';
+import type { RaftGroup } from '../replication/group.ts';
 import { holdersOf, isRemote, type SiteOf, type Topology } from '../topology.ts';
 import type { WriteBackGate } from '../unit/applied-state.ts';
 import type { LedgerUnit } from '../unit/unit.ts';
@@ -38,7 +38,7 @@ export interface HoldOptions {
   /** This server's units. The list is mutated in place. */
   readonly units: readonly LedgerUnit[];
   /** The Raft groups of the cluster's metadata and of the units. The list is mutated in place. */
-  readonly groups: readonly Group[];
+  readonly groups: readonly RaftGroup[];
   readonly topology: () => Topology;
   readonly siteOf: SiteOf;
   readonly arbiter: () => ArbiterView | null;
@@ -70,7 +70,7 @@ interface Round {
    * The commit index that each group's leader reported, or null until it has. A group is removed
    * once the local log has reached that index.
    */
-  readonly commits: Map<Group, number | null>;
+  readonly commits: Map<RaftGroup, number | null>;
   /** Each unit's applied index when this poll of the leaders' commit indexes began. */
   readonly applied: readonly number[];
   hasFailed: boolean;

@@ -3,7 +3,7 @@ import { READ_SCAN_ROWS_MAX, STATEMENTS_MAX } from '../limits.ts';
 import { concat } from '../words.ts';
 import { AccountHistory } from './account-history.ts';
 import { pageAfterGap } from './archived.ts';
-import { boundsOf, codeOf, FilterBit, FilterWord, hasBit, isListed } from './filter.ts';
+import { boundsOf, FilterBit, FilterWord, filterCode, hasBit, isListed } from './filter.ts';
 import { collectPage, type PageCandidates, packPage, type UnitPage } from './page.ts';
 import { rowTimestampOf } from './row.ts';
 import type { ReadSource } from './source.ts';
@@ -23,18 +23,18 @@ export function accountTransfers(source: ReadSource, filter: Uint32Array): Uint3
   const accountId = filter.slice(FilterWord.accountId, FilterWord.accountId + 4);
   const handle = source.machine.findAccount(accountId, 0);
   if (handle < 0) return new Uint32Array(0);
-  return pageOf(new AccountHistory(source, accountId, handle), filter);
+  return transfersPage(new AccountHistory(source, accountId, handle), filter);
 }
 
 /**
  * Returns a packed page of an existing account's transfers that match the filter: the page header,
  * the account's record, and the transfers, with their running balances if requested.
  */
-export function pageOf(history: AccountHistory, filter: Uint32Array): Uint32Array {
+export function transfersPage(history: AccountHistory, filter: Uint32Array): Uint32Array {
   const { from, to } = boundsOf(filter);
   const gap = hasBit(filter, FilterBit.blocks)
     ? null
-    : history.gap(from, to, codeOf(filter), hasBit(filter, WITH_BALANCES));
+    : history.gap(from, to, filterCode(filter), hasBit(filter, WITH_BALANCES));
   const page = pageAfterGap(gap, filter, (start) => readPage(history, filter, start));
   const account = history.record();
   if (!hasBit(filter, FilterBit.part) || !history.hasBalancesAt(to)) return packPage(page, account);

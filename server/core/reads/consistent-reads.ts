@@ -8,7 +8,7 @@ import { writeSafeU64 } from '../../../ledger/words.ts';
 import { NEWER_ROWS_MAX, READ_ROWS_MAX, READ_WAIT_MS_MAX, REPORT_BYTES_MAX } from '../limits.ts';
 import { RequestKind } from '../peers/messages.ts';
 import { concat, putU64, safeIntegerAt, u64At } from '../words.ts';
-import { pageOf } from './account-transfers.ts';
+import { transfersPage } from './account-transfers.ts';
 import { CrossingJournal } from './crossing-journal.ts';
 import { packReport } from './crossing-report.ts';
 import { FilterWord, filterProblem } from './filter.ts';
@@ -278,7 +278,7 @@ function runQuery(
 ): Uint32Array[] {
   if (kind === RequestKind.accountTransfers) {
     const history = historyOf(query, FilterWord.accountId);
-    return history === undefined ? [] : [pageOf(history, query)];
+    return history === undefined ? [] : [transfersPage(history, query)];
   }
   if (kind === RequestKind.lookupAccounts) {
     const found = Array.from({ length: query.length / 4 }, (_, i) => historyOf(query, i * 4));

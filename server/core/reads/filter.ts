@@ -13,11 +13,11 @@ import { SCOPE_RANGE_WORDS, Scope } from '../access/scope.ts';
 import { READ_ROWS_MAX } from '../limits.ts';
 import { concat, putU64, u64At } from '../words.ts';
 import type {
-  AccountQuery,
+  AccountFilter,
   AccountsRequest,
   AccountTransfersRequest,
   AmountBounds,
-  TransferQuery,
+  TransferFilter,
 } from './query.ts';
 import { isTransfer, sideOfAccount } from './row.ts';
 import { TIMESTAMP_MAX } from './source.ts';
@@ -127,7 +127,7 @@ function putAmounts(words: Uint32Array, query: AmountBounds): void {
   if (query.amountMax !== undefined) words.set(u128Words(query.amountMax), FilterWord.amountMax);
 }
 
-export function packTransferQuery(query: TransferQuery): Uint32Array {
+export function packTransferQuery(query: TransferFilter): Uint32Array {
   const words = packShared(query);
   words[FilterWord.pendingState] = query.pendingState ?? PendingState.none;
   putAmounts(words, query);
@@ -149,7 +149,7 @@ export function packAccountQuery(query: AccountsRequest): Uint32Array {
   return words;
 }
 
-function packShared(query: AccountQuery): Uint32Array {
+function packShared(query: AccountFilter): Uint32Array {
   const words = new Uint32Array(FILTER_WORDS + (query.scope?.words.length ?? 0));
   let bits = query.reversed ? FilterBit.reversed : 0;
   words[FilterWord.limit] = query.limit;
@@ -188,7 +188,7 @@ export function hasBit(filter: Uint32Array, bit: number): boolean {
   return (filter[FilterWord.bits]! & bit) !== 0;
 }
 
-export function codeOf(filter: Uint32Array): number | null {
+export function filterCode(filter: Uint32Array): number | null {
   return hasBit(filter, FilterBit.code) ? filter[FilterWord.code]! : null;
 }
 

@@ -14,9 +14,9 @@ import { concat, u64At } from '../words.ts';
 import { type ArchiveGap, createdAt, gapOf, pageAfterGap } from './archived.ts';
 import {
   boundsOf,
-  codeOf,
   FilterBit,
   FilterWord,
+  filterCode,
   hasBit,
   meetsTransfer,
   scopeOf,
@@ -55,7 +55,7 @@ function gapOfQuery({ machine }: ReadSource, filter: Uint32Array): ArchiveGap | 
     const [oldest] = machine.accountsOfLedger(ledger);
     if (oldest === undefined || createdAt(machine, oldest) > horizon.row) return null;
   }
-  return gapOf(horizon, null, codeOf(filter));
+  return gapOf(horizon, null, filterCode(filter));
 }
 
 function pageByTime(source: ReadSource, filter: Uint32Array, from: bigint): UnitPage {

@@ -5,7 +5,7 @@ import type { Scope } from '../access/scope.ts';
  * The filter and paging of a query for accounts or transfers. All conditions that are present must
  * be met; an absent one matches everything.
  */
-export interface AccountQuery {
+export interface AccountFilter {
   /**
    * Start of the inclusive time range, in ns: of creation for accounts, or of booking in the unit
    * for transfers. 0n means no bound.
@@ -35,12 +35,12 @@ export interface AccountQuery {
   readonly scope?: Scope;
 }
 
-export interface AccountsRequest extends AccountQuery {
+export interface AccountsRequest extends AccountFilter {
   /** Reports balances as of this time (ns), and omits accounts created later. Requires `unit`. */
   readonly at?: bigint;
 }
 
-export interface TransferQuery extends AccountQuery {
+export interface TransferFilter extends AccountFilter {
   /** The lowest amount to match. Both it and `amountMax` are inclusive. */
   readonly amountMin?: bigint;
   readonly amountMax?: bigint;
@@ -61,9 +61,9 @@ export interface TransferQuery extends AccountQuery {
   readonly notes?: boolean;
 }
 
-export type AmountBounds = Pick<TransferQuery, 'amountMin' | 'amountMax'>;
+export type AmountBounds = Pick<TransferFilter, 'amountMin' | 'amountMax'>;
 
-export interface AccountTransfersRequest extends AccountQuery, AmountBounds {
+export interface AccountTransfersRequest extends AccountFilter, AmountBounds {
   /** The account's id, as 4 u32 words. */
   readonly accountId: Uint32Array;
   /** Limits the result to transfers that debit the account, or to those that credit it. */

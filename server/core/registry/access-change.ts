@@ -1,4 +1,10 @@
-import { type Grants, grantsProblem, hasScope, holderProblem, type Role } from '../access/grant.ts';
+import {
+  type GrantSet,
+  grantsProblem,
+  hasScope,
+  holderProblem,
+  type Role,
+} from '../access/grant.ts';
 import { isoTime } from '../iso-time.ts';
 import { ERASED_IDS_MAX } from '../limits.ts';
 import { type LayoutChange, layoutChangeProblem } from '../placement/request.ts';
@@ -9,12 +15,12 @@ import { type ClusterHorizon, horizonProblem, timeText } from './horizon.ts';
  * A change of access rights, which takes effect when its entry in the cluster's metadata log is
  * applied.
  */
-export type RightsChange =
-  | ({ readonly change: 'grant' } & Grants)
+export type RightsUpdate =
+  | ({ readonly change: 'grant' } & GrantSet)
   /**
    * Revokes a role in these ledgers. Empty `ledgers` revokes all the name's grants of that role.
    */
-  | ({ readonly change: 'revoke' } & Pick<Grants, 'name' | 'role' | 'ledgers'>)
+  | ({ readonly change: 'revoke' } & Pick<GrantSet, 'name' | 'role' | 'ledgers'>)
   /**
    * Protects the accounts of the built-in banking module (loans, interest and so on) in these
    * ledgers, so that only that module may book on them. `undo` opens them to all writers again.
@@ -84,7 +90,7 @@ export type GuardedOperation =
   | { readonly change: 'rotateKeys' };
 
 export type AccessChange =
-  | RightsChange
+  | RightsUpdate
   | { readonly change: 'ask'; readonly operation: GuardedOperation }
   | { readonly change: 'approve' | 'reject' | 'close'; readonly number: number };
 
@@ -147,7 +153,7 @@ function operationProblem(operation: GuardedOperation): string | null {
   return operation.change === 'rotateKeys' ? null : changeProblem(operation);
 }
 
-export function isOperation(request: RightsChange | GuardedOperation): request is GuardedOperation {
+export function isOperation(request: RightsUpdate | GuardedOperation): request is GuardedOperation {
   return !['grant', 'revoke', 'reserve', 'enable'].includes(request.change);
 }
 
@@ -166,14 +172,14 @@ export function layoutRequestId(approvalNumber: number): string {
 }
 
 /** Returns the role that a caller needs to request this change. */
-export function roleFor(request: RightsChange | GuardedOperation): Role {
+export function roleFor(request: RightsUpdate | GuardedOperation): Role {
   if (request.change === 'eraseNotes') return 'compliance';
   if (request.change === 'rotateKeys' || request.change === 'archive') return 'administrator';
   return isOperation(request) ? 'operator' : 'administrator';
 }
 
 /** Describes a request in words for its approver. The text must leave nothing out. */
-export function describeRequest(request: RightsChange | GuardedOperation): string {
+export function describeRequest(request: RightsUpdate | GuardedOperation): string {
   switch (request.change) {
     case 'grant':
       return `grant ${request.role} to ${request.name}${ledgersText(request)}${limitsText(request)}`;
@@ -220,13 +226,13 @@ function archiveText({ horizon, ignoredFeeds, ignoredLedgers = [] }: ArchiveOper
   return `delete the rows up to ${timeText(time)} (epoch ${epoch}, base ${baseHash}, ${rules.length} keep rules) from all servers and retire ${ids}${days}${feeds}`;
 }
 
-function ledgersText({ role, ledgers }: Pick<Grants, 'role' | 'ledgers'>): string {
+function ledgersText({ role, ledgers }: Pick<GrantSet, 'role' | 'ledgers'>): string {
   if (!hasScope(role)) return '';
   if (ledgers.length === 0) return ' in all ledgers';
   return ` in ledger${ledgers.length > 1 ? 's' : ''} ${ledgers.join(', ')}`;
 }
 
-function limitsText({ codes, transfersPerSecond, connections }: Grants): string {
+function limitsText({ codes, transfersPerSecond, connections }: GrantSet): string {
   const ranges = codes.map(({ first, last }) => (first === last ? first : `${first}-${last}`));
   return [
     ranges.length > 0 ? `, for codes ${ranges.join()}` : '',

@@ -20,7 +20,7 @@ import {
   type GuardedOperation,
   isOperation,
   layoutRequestId,
-  type RightsChange,
+  type RightsUpdate,
   roleFor,
 } from './access-change.ts';
 import type { ClusterChange } from './cluster-change.ts';
@@ -54,7 +54,7 @@ export interface AccessState {
 /** A request that needs a second person's approval (four eyes). */
 export interface Approval {
   readonly number: number;
-  readonly asked: RightsChange | GuardedOperation;
+  readonly asked: RightsUpdate | GuardedOperation;
   readonly askedBy: string;
   readonly untilMs: number;
   readonly isDone: boolean;
@@ -154,11 +154,11 @@ function decide(state: AccessState, request: AccessRequest): AccessStep {
  * Whether a change of rights needs a second person's approval even under the rule of older
  * releases, which exempts grants and revokes of roles other than operator and administrator.
  */
-function isSensitive(change: RightsChange): boolean {
+function isSensitive(change: RightsUpdate): boolean {
   return !('role' in change) || ['operator', 'administrator'].includes(change.role);
 }
 
-function changeRights(state: AccessState, change: RightsChange): AccessStep {
+function changeRights(state: AccessState, change: RightsUpdate): AccessStep {
   if (change.change === 'revoke') return revoke(state, change);
   if (change.change === 'reserve') return reserve(state, change);
   if (change.change === 'enable') {
@@ -193,7 +193,7 @@ function withGrants(before: AccessState, state: AccessState, added: readonly Gra
   return done({ ...state, grants }, isSwitched || added.some(isNew));
 }
 
-function revoke(state: AccessState, change: RightsChange & { change: 'revoke' }): AccessStep {
+function revoke(state: AccessState, change: RightsUpdate & { change: 'revoke' }): AccessStep {
   const { name, role, ledgers } = change;
   const isHeld = (grant: Grant) => grant.name === name && grant.role === role;
   const grants = state.grants.filter(
@@ -225,7 +225,7 @@ function isCoveredByOwnGrants({ askedBy, asked }: Approval, grants: readonly Gra
   return needed.every((one) => own.some(({ ledger }) => ledger === one || ledger === ALL_LEDGERS));
 }
 
-function reserve(state: AccessState, change: RightsChange & { change: 'reserve' }): AccessStep {
+function reserve(state: AccessState, change: RightsUpdate & { change: 'reserve' }): AccessStep {
   const before = state.reserved ?? [];
   const others = before.filter((ledger) => !change.ledgers.includes(ledger));
   const reserved = change.undo ? others : [...others, ...new Set(change.ledgers)];

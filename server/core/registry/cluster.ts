@@ -1,6 +1,6 @@
 import { UNKNOWN_ZONE } from '../../../consensus/quorum.ts';
 import type { ServerId } from '../../../consensus/types.ts';
-import { isRemote, type Site, type SiteOf, sitesOf, type Topology } from '../topology.ts';
+import { isRemote, type ServerSite, type SiteOf, sitesOf, type Topology } from '../topology.ts';
 import type { RegistryState } from './state.ts';
 
 /**
@@ -60,7 +60,7 @@ export class Cluster {
     return isRemote(this.topology, server);
   }
 
-  #numberOf(what: keyof Site, server: ServerId): number {
+  #numberOf(what: keyof ServerSite, server: ServerId): number {
     const name = this.siteOf(server)?.[what];
     if (name === undefined) return UNKNOWN_ZONE;
     const index = this.#names.indexOf(name);

@@ -7,7 +7,7 @@ import { type LayoutRevision, revised } from '../placement/revision.ts';
 import {
   type LedgerDefinition,
   placementOf,
-  type Site,
+  type ServerSite,
   type SiteOf,
   sitesOf,
   slotOwners,
@@ -69,7 +69,7 @@ export class RegistryState {
    * The zone and city of each server. Removed servers stay, because they vote until their Raft
    * groups have dropped them.
    */
-  readonly #sites = new Map<ServerId, Site>();
+  readonly #sites = new Map<ServerId, ServerSite>();
   #access = INITIAL_ACCESS;
   #formers: readonly Predecessor[] = [];
   #horizon: ClusterHorizon | null = null;

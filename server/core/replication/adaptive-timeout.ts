@@ -1,5 +1,5 @@
 import type { ServerId } from '../../../consensus/types.ts';
-import type { Group } from './group.ts';
+import type { RaftGroup } from './group.ts';
 
 /**
  * Extends each group's Raft timeouts for peers that are known to pause, to avoid needless
@@ -8,7 +8,7 @@ import type { Group } from './group.ts';
  */
 export function setAdaptiveTimeout(
   self: ServerId,
-  groups: readonly Group[],
+  groups: readonly RaftGroup[],
   adaptiveTicksOf: (peer: ServerId) => number,
 ): void {
   for (const { raft, leader } of groups) {

@@ -1,7 +1,7 @@
 import type { Books } from '../books/books.ts';
 import { COMPACT_MS } from '../limits.ts';
 import type { Log } from '../log/log.ts';
-import type { Group } from './group.ts';
+import type { RaftGroup } from './group.ts';
 
 /** How much of one unit's log is retained by compaction. */
 export interface LogRetention {
@@ -43,7 +43,7 @@ export interface CompactionOptions {
 export class LogCompactor {
   readonly #options: CompactionOptions;
   readonly #log: Log;
-  readonly #group: Group;
+  readonly #group: RaftGroup;
   #dueMs = 0;
   #syncing = false;
   #through = 0;
@@ -54,7 +54,7 @@ export class LogCompactor {
    */
   #beyond = { last: 0, kept: 0, neededAtMost: 0 };
 
-  constructor(options: CompactionOptions, log: Log, group: Group) {
+  constructor(options: CompactionOptions, log: Log, group: RaftGroup) {
     this.#options = options;
     this.#log = log;
     this.#group = group;

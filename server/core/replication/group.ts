@@ -104,7 +104,7 @@ interface PendingRepair {
  * flush of the log.
  */
 export interface AfterFlush {
-  readonly group: Group;
+  readonly group: RaftGroup;
   readonly durable: { readonly term: number; readonly index: number } | null;
   readonly messages: readonly Message[];
   /**
@@ -118,7 +118,7 @@ export interface AfterFlush {
  * One Raft replica on this server: binds the unit's Raft to the shared log and to its state
  * machine. The server drives it, and runs its deferred actions after each flush.
  */
-export class Group {
+export class RaftGroup {
   readonly unit: number;
   readonly raft: Raft;
   readonly #self: ServerId;

@@ -4,7 +4,7 @@ import { NO_WORDS } from '../../../ledger/words.ts';
 import { decodeJson, encodeJson } from '../json-words.ts';
 import { RequestKind } from '../peers/messages.ts';
 import type { Router, SentRequest } from '../peers/router.ts';
-import type { Group } from './group.ts';
+import type { RaftGroup } from './group.ts';
 
 /**
  * A leader's report that `membership` was committed as of this log position. It stays true even if
@@ -19,7 +19,7 @@ export interface MembersReport extends LogPosition {
  * 32-bit words. Returns no words while the membership is changing. This server must be the serving
  * leader.
  */
-export function reportMembers({ raft }: Group): Uint32Array {
+export function reportMembers({ raft }: RaftGroup): Uint32Array {
   const { term, commit: index, membership } = raft;
   const isSettled = raft.isMembershipCommitted && !isJoint(membership);
   return encodeJson(isSettled ? ({ term, index, membership } satisfies MembersReport) : null);

@@ -2,7 +2,7 @@ import { expect, it, vi } from 'vitest';
 import { votersOnly } from '../../../consensus/membership.ts';
 import { CAUGHT_UP_ENTRIES } from '../limits.ts';
 import { sitesOf } from '../topology.ts';
-import type { Group } from './group.ts';
+import type { RaftGroup } from './group.ts';
 import { hasCaughtUp, MembershipReconciler } from './membership-reconciler.ts';
 
 it('a learner has caught up once it lacks few entries, is sent them as they come, and answers', () => {
@@ -34,7 +34,7 @@ it.each([
   // Server 1 was removed, and the others can't agree without server 2.
   const membership = { ...votersOnly([1, 2, 3, 4]), follows };
   const raft = { membership, leader: 1, takeOver };
-  const group = { unit: 1, serving: false, raft } as unknown as Group;
+  const group = { unit: 1, serving: false, raft } as unknown as RaftGroup;
   const members = new MembershipReconciler({
     self: 3,
     shrinkAfterMs: 60_000,

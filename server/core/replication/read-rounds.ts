@@ -1,4 +1,4 @@
-import type { Group } from './group.ts';
+import type { RaftGroup } from './group.ts';
 
 /**
  * Batches linearizable reads into Raft ReadIndex rounds. Reads wait until a majority confirms that
@@ -26,7 +26,7 @@ export class ReadRounds<Read> {
     this.#waiting.push(read);
   }
 
-  ask(group: Group): void {
+  ask(group: RaftGroup): void {
     if (this.#waiting.length === 0) return;
     const reads = this.#waiting;
     this.#waiting = [];
@@ -34,7 +34,7 @@ export class ReadRounds<Read> {
   }
 
   /** Starts a ReadIndex round for these reads only. Queued reads keep waiting. */
-  askFor(group: Group, reads: readonly Read[]): void {
+  askFor(group: RaftGroup, reads: readonly Read[]): void {
     const context = group.requestRead();
     if (context !== null) this.#rounds.set(context, reads);
     else reads.forEach(this.#drop);

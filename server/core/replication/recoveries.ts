@@ -1,6 +1,6 @@
 import { RECOVERIES_LOG_MS } from '../limits.ts';
 import type { LogLine } from '../log-line.ts';
-import type { Group } from './group.ts';
+import type { RaftGroup } from './group.ts';
 
 /**
  * Tracks this server's replicas that lost entries to log corruption. It logs a periodic warning for
@@ -8,24 +8,24 @@ import type { Group } from './group.ts';
  */
 export class RecoveryReporter {
   readonly #log: LogLine;
-  #groups: readonly Group[];
+  #groups: readonly RaftGroup[];
   #dueMs = 0;
 
   /**
    * `corrupt` lists the affected groups. Corruption is found only at startup, so none is added
    * later.
    */
-  constructor(corrupt: readonly Group[], log: LogLine) {
+  constructor(corrupt: readonly RaftGroup[], log: LogLine) {
     this.#groups = corrupt;
     this.#log = log;
   }
 
-  get groups(): readonly Group[] {
+  get groups(): readonly RaftGroup[] {
     return this.#groups.filter(({ raft }) => raft.recovering);
   }
 
   /** Logs the progress of recovery. `held` lists the groups that this server currently has. */
-  step(nowMs: number, held: readonly Group[]): void {
+  step(nowMs: number, held: readonly RaftGroup[]): void {
     if (this.#groups.length === 0) return;
     this.#groups = this.#groups.filter((group) => held.includes(group));
     const left = this.groups;

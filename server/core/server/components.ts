@@ -28,7 +28,7 @@ import { LedgerUnit } from '../unit/unit.ts';
 import type { Environment } from './environment.ts';
 import type { LogFlusher } from './log-flusher.ts';
 import { logShareOf } from './log-share.ts';
-import { accountsIn, RESERVE_SHARE } from './memory.ts';
+import { accountUsage, RESERVE_SHARE } from './memory.ts';
 import type { ServerOptions } from './options.ts';
 import type { Replicas } from './replicas.ts';
 import type { WorkRounds } from './rounds.ts';
@@ -75,7 +75,7 @@ export function openPeers(
 }
 
 function isFull(options: ServerOptions, replicas: Replicas, reserveShare = 0): boolean {
-  const { accounts, accountsMax } = accountsIn(replicas.units, options.accountsMax ?? Infinity);
+  const { accounts, accountsMax } = accountUsage(replicas.units, options.accountsMax ?? Infinity);
   return accounts >= accountsMax * (1 + reserveShare);
 }
 

@@ -41,7 +41,7 @@ export function accountsMaxOf(memoryBytes: number): number {
  * which new ones are refused. `fitting` is the number of accounts that fit in memory. The limit is
  * lower, to leave the extra memory that archiving the largest replica needs.
  */
-export function accountsIn(
+export function accountUsage(
   units: readonly { readonly machine: Pick<Machine, 'accountCount'> }[],
   fitting: number,
 ): { readonly accounts: number; readonly accountsMax: number } {

@@ -1,5 +1,5 @@
 import type { LedUnit } from '../leadership/leadership-transfers.ts';
-import type { Group } from '../replication/group.ts';
+import type { RaftGroup } from '../replication/group.ts';
 import type { LedgerUnit } from '../unit/unit.ts';
 
 /**
@@ -11,12 +11,12 @@ export class Replicas {
   /** All replicas, starting with that of the cluster's metadata group. */
   readonly all: readonly LedUnit[];
   /** The Raft groups of all replicas, starting with the cluster's metadata group. */
-  readonly groups: readonly Group[];
+  readonly groups: readonly RaftGroup[];
   readonly #units: LedgerUnit[] = [];
   readonly #all: LedUnit[] = [];
-  readonly #groups: Group[] = [];
+  readonly #groups: RaftGroup[] = [];
   readonly #unitOf: (LedgerUnit | undefined)[] = [];
-  readonly #groupOf: (Group | undefined)[] = [];
+  readonly #groupOf: (RaftGroup | undefined)[] = [];
 
   constructor() {
     this.units = this.#units;
@@ -29,7 +29,7 @@ export class Replicas {
     return this.#unitOf[unit];
   }
 
-  group(unit: number): Group | undefined {
+  group(unit: number): RaftGroup | undefined {
     return this.#groupOf[unit];
   }
 

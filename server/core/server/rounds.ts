@@ -1,5 +1,5 @@
 import type { RegistryUnit } from '../registry/unit.ts';
-import type { Group } from '../replication/group.ts';
+import type { RaftGroup } from '../replication/group.ts';
 import type { LedgerUnit } from '../unit/unit.ts';
 import type { LogFlusher } from './log-flusher.ts';
 import type { Replicas } from './replicas.ts';
@@ -90,6 +90,6 @@ export class WorkRounds {
   }
 }
 
-function hasMore(group: Group, unit: LedgerUnit | undefined): boolean {
+function hasMore(group: RaftGroup, unit: LedgerUnit | undefined): boolean {
   return group.hasOutput || unit?.hasWork === true;
 }

@@ -4,7 +4,7 @@ import { RuleVersion } from '../../../ledger/layout.ts';
 import type { Machine } from '../../../ledger/machine/machine.ts';
 import type { Router } from '../peers/router.ts';
 import { CLUSTER_VERSION_MIN } from '../release.ts';
-import type { Group } from '../replication/group.ts';
+import type { RaftGroup } from '../replication/group.ts';
 import type { AppliedState } from './applied-state.ts';
 import type { UnitEnvironment } from './environment.ts';
 import { UnitLeader } from './leader.ts';
@@ -42,7 +42,7 @@ function proposedRules(ruleVersion: number, current: number): number[] {
   const leader = new UnitLeader(
     options,
     { isPaused: false, diskFull: false, auditLags: false },
-    group as unknown as Group,
+    group as unknown as RaftGroup,
     { machine } as unknown as AppliedState,
     {} as Router,
     env as unknown as UnitEnvironment,

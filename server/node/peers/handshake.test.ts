@@ -7,7 +7,7 @@ import {
   encodeHello,
   encodeStreamEnd,
   encodeWelcome,
-  type Hello,
+  type PeerHello,
   saysOtherDisk,
 } from './handshake.ts';
 
@@ -36,7 +36,7 @@ describe('a server exits if a peer knows it with another disk', () => {
 });
 
 describe('a hello', () => {
-  const hello: Hello = {
+  const hello: PeerHello = {
     clusterId: 'c',
     serverId: 1,
     zone: 'hz1',

@@ -8,7 +8,7 @@ import { shortLine } from '../../system/text/plain-text.ts';
 import type { StreamEnd } from './grpc-wire.ts';
 
 /** The first frame of a peer stream, in which the connecting server identifies itself. */
-export interface Hello {
+export interface PeerHello {
   readonly clusterId: string;
   readonly serverId: ServerId;
   readonly zone: string;
@@ -35,7 +35,7 @@ export interface Hello {
 }
 
 /** The receiver's response that accepts a peer stream's handshake (hello). */
-export interface Welcome {
+export interface PeerWelcome {
   readonly serverId: ServerId;
   readonly epoch: number;
   /**
@@ -60,7 +60,7 @@ export interface HelloRules {
    * Returns a refusal if the peer comes with another disk or a shorter log than before, or its disk
    * can't be recorded. Null means accepted.
    */
-  diskRefusal(hello: Hello): HelloRefusal | null;
+  diskRefusal(hello: PeerHello): HelloRefusal | null;
 }
 
 export interface HelloRefusal {
@@ -93,7 +93,7 @@ export function commonVersion(a: VersionRange, b: VersionRange): number | null {
   return highest >= Math.max(a.min, b.min) ? highest : null;
 }
 
-export function unknownServer({ serverId }: Hello): string {
+export function unknownServer({ serverId }: PeerHello): string {
   return `unknown server: ${serverId} is not configured here, nor added by 'evenkeel member add'`;
 }
 
@@ -102,7 +102,7 @@ function rangeText({ min, max }: VersionRange): string {
 }
 
 /** Validates a peer's handshake. Returns why it is refused, or null if it is accepted. */
-export function helloRefusal(hello: Hello, rules: HelloRules): HelloRefusal | null {
+export function helloRefusal(hello: PeerHello, rules: HelloRules): HelloRefusal | null {
   const text = identityRefusal(hello, rules);
   // The disk is checked last, because that check records the disk of a new peer.
   return text === null ? rules.diskRefusal(hello) : { text };
@@ -112,7 +112,7 @@ export function helloRefusal(hello: Hello, rules: HelloRules): HelloRefusal | nu
  * Checks the handshake's cluster id, protocol versions, server id, founders and zone. Returns why
  * it is refused, or null.
  */
-function identityRefusal(hello: Hello, rules: HelloRules): string | null {
+function identityRefusal(hello: PeerHello, rules: HelloRules): string | null {
   if (hello.clusterId !== rules.clusterId) {
     return `other cluster: this is ${rules.clusterId}, the caller belongs to ${hello.clusterId}`;
   }
@@ -135,7 +135,7 @@ function identityRefusal(hello: Hello, rules: HelloRules): string | null {
  * would count different quorums, and could elect two leaders of one unit. The founders never
  * change, and a server that joined later has none to compare.
  */
-function foundersRefusal(hello: Hello, { self, founders }: HelloRules): string | null {
+function foundersRefusal(hello: PeerHello, { self, founders }: HelloRules): string | null {
   if (hello.founders.length === 0 || founders.length === 0) return null;
   const [own, others] = [founders.join(', '), hello.founders.join(', ')];
   if (own === others) return null;
@@ -144,7 +144,7 @@ function foundersRefusal(hello: Hello, { self, founders }: HelloRules): string |
 
 const LANES: readonly (Lane | null)[] = [null, 'control', 'bulk'];
 
-export function encodeHello(hello: Hello): Uint8Array {
+export function encodeHello(hello: PeerHello): Uint8Array {
   const writer = protobuf.Writer.create();
   writer.uint32(10).fork();
   writer.uint32(10).string(hello.clusterId);
@@ -168,7 +168,7 @@ export function encodeHello(hello: Hello): Uint8Array {
  * Decodes a peer's handshake. Unlike in other frames, unknown fields are skipped, so that a server
  * of another protocol version can be told which versions this one supports.
  */
-export function decodeHello(frame: Uint8Array): Hello {
+export function decodeHello(frame: Uint8Array): PeerHello {
   const hello = {
     clusterId: '',
     serverId: 0,
@@ -203,7 +203,7 @@ export function decodeHello(frame: Uint8Array): Hello {
   return { ...hello, protocol: { min, max }, lane, ...optional };
 }
 
-export function encodeWelcome(welcome: Welcome): Uint8Array {
+export function encodeWelcome(welcome: PeerWelcome): Uint8Array {
   const writer = protobuf.Writer.create();
   writer.uint32(10).fork();
   writer.uint32(8).uint32(welcome.serverId);
@@ -212,7 +212,7 @@ export function encodeWelcome(welcome: Welcome): Uint8Array {
   return writer.ldelim().finish();
 }
 
-export function decodeWelcome(frame: Uint8Array): Welcome {
+export function decodeWelcome(frame: Uint8Array): PeerWelcome {
   const welcome = { serverId: 0, epoch: 0, protocolVersion: 0 };
   readSoleMessage(frame, (field, reader) => {
     if (field === 8) welcome.serverId = reader.uint32();

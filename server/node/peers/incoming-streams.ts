@@ -9,10 +9,10 @@ import {
   commonVersion,
   decodeHello,
   encodeWelcome,
-  type Hello,
   type HelloRefusal,
   type HelloRules,
   helloRefusal,
+  type PeerHello,
   unknownServer,
 } from './handshake.ts';
 import type { IncomingCall, RemoteEnd } from './incoming-call.ts';
@@ -34,12 +34,12 @@ export interface IncomingStreamsOptions extends HelloRules {
    * Handles handshakes that concern a disaster promotion. It returns the text with which to end
    * such a stream, without logging a refusal, or null for an ordinary handshake.
    */
-  readonly fence?: { responseTo(hello: Hello): string | null };
+  readonly fence?: { responseTo(hello: PeerHello): string | null };
 }
 
 interface AcceptedCall {
   readonly call: IncomingCall;
-  readonly hello: Hello;
+  readonly hello: PeerHello;
 }
 
 /**
@@ -71,7 +71,7 @@ export class IncomingStreams {
 
   #handshake(call: IncomingCall, first: Uint8Array): void {
     const { self, epoch, protocol } = this.#options;
-    let hello: Hello;
+    let hello: PeerHello;
     try {
       hello = decodeHello(first);
     } catch (error) {
@@ -120,7 +120,7 @@ export class IncomingStreams {
    * names. It must precede the other checks, whose refusals reveal details of the cluster, and
    * which record the peer's disk.
    */
-  #nameRefusal(hello: Hello, caller: RemoteEnd): HelloRefusal | null {
+  #nameRefusal(hello: PeerHello, caller: RemoteEnd): HelloRefusal | null {
     const peer = this.#options.peerOf(hello.serverId);
     // For an unknown server, check the empty name, which no certificate has.
     const why = caller.refusalAs(peer?.certName ?? '');
@@ -129,7 +129,7 @@ export class IncomingStreams {
     return { text: `not proved to be server ${hello.serverId}: ${why}` };
   }
 
-  #refuse(call: IncomingCall, hello: Hello, { text, isOtherDisk }: HelloRefusal): void {
+  #refuse(call: IncomingCall, hello: PeerHello, { text, isOtherDisk }: HelloRefusal): void {
     call.end({ code: status.FAILED_PRECONDITION, details: text, isOtherDisk });
     const second = Math.floor(performance.now() / 1_000);
     if (second !== this.#logged.second) this.#logged = { second, refusals: 0 };

@@ -29,8 +29,8 @@ import {
   decodeWelcome,
   encodeHello,
   encodeWelcome,
-  type Hello,
   otherDiskRefusal,
+  type PeerHello,
 } from './handshake.ts';
 import { BACKOFF_MS_MAX, HELD_UNCONNECTED_MS, UNIDENTIFIED_MAX } from './limits.ts';
 import { PeerLinks, type PeerLinksOptions } from './links.ts';
@@ -140,7 +140,7 @@ const request = (ref: number, bytes = 4): PeerMessage => ({
 const refsOf = (node: Node) =>
   node.received.map(({ message }) => (message.type === 'request' ? message.ref : -1));
 
-const hello: Hello = {
+const hello: PeerHello = {
   clusterId: CLUSTER,
   serverId: 1,
   zone: 'hz1',

@@ -2,18 +2,18 @@ import { performance } from 'node:perf_hooks';
 import type { ServerId } from '../../../consensus/types.ts';
 import type { LogLine } from '../../core/log-line.ts';
 import { type Lane, laneOf, type PeerMessage } from '../../core/peers/messages.ts';
-import type { Callee } from '../../system/net/dial.ts';
+import type { DialTarget } from '../../system/net/dial.ts';
 import { isSilent, type LinkRule, type LinkServer, linkOf } from '../../system/net/emulation.ts';
 import type { ServerTls } from '../../system/tls/server-tls.ts';
 import { DueTimer } from './due-timer.ts';
-import { encodeHello, type Hello, type HelloRules } from './handshake.ts';
+import { encodeHello, type HelloRules, type PeerHello } from './handshake.ts';
 import { IncomingStreams } from './incoming-streams.ts';
 import { BULK_QUEUE_BYTES_MAX, CONTROL_QUEUE_BYTES_MAX } from './limits.ts';
 import { OutgoingStream, type StreamStats } from './outgoing-stream.ts';
 import { PeerListener } from './peer-listener.ts';
 import { PeerVersions } from './peer-versions.ts';
 
-export type PeerEndpoint = LinkServer & Callee;
+export type PeerEndpoint = LinkServer & DialTarget;
 
 export interface PeerLinksOptions extends Omit<HelloRules, 'peerOf'> {
   readonly zone: string;
@@ -64,7 +64,7 @@ export interface PeerLinksOptions extends Omit<HelloRules, 'peerOf'> {
    * each refusal by a peer, because either may carry the notice that a cluster is superseded.
    */
   readonly fence?: {
-    responseTo(hello: Hello): string | null;
+    responseTo(hello: PeerHello): string | null;
     checkNotice(refusal: string): boolean;
   };
   readonly log: LogLine;

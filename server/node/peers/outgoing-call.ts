@@ -1,6 +1,6 @@
 import type { Socket } from 'node:net';
 import { status } from '@grpc/grpc-js';
-import { type Callee, securePeer, WrongCallee } from '../../system/net/dial.ts';
+import { type DialTarget, securePeer, WrongCallee } from '../../system/net/dial.ts';
 import type { ServerTls } from '../../system/tls/server-tls.ts';
 import { dialBare, isBare, PEER_ALPN } from './bare-transport.ts';
 import { dialGrpc } from './grpc-transport.ts';
@@ -10,7 +10,7 @@ import { WELCOME_MS_MAX } from './limits.ts';
 import type { SenderTransport, TransportEvents } from './transport.ts';
 
 export interface OutgoingCallOptions {
-  readonly callee: Callee;
+  readonly callee: DialTarget;
   readonly tls: ServerTls | null;
   hello(): Uint8Array;
   /** Called with the peer's response to the handshake, unless that is a refusal. */

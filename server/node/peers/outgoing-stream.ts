@@ -3,12 +3,12 @@ import { status } from '@grpc/grpc-js';
 import type { ServerId } from '../../../consensus/types.ts';
 import type { LogLine } from '../../core/log-line.ts';
 import type { Lane, PeerMessage } from '../../core/peers/messages.ts';
-import type { Callee } from '../../system/net/dial.ts';
+import type { DialTarget } from '../../system/net/dial.ts';
 import { type EmulatedLink, PERFECT_LINK } from '../../system/net/emulation.ts';
 import type { ServerTls } from '../../system/tls/server-tls.ts';
 import { encodePrefixedFrame, sizeBound } from './encode-frame.ts';
 import { compressed, type StreamEnd } from './grpc-wire.ts';
-import { decodeWelcome, saysOtherDisk, type Welcome } from './handshake.ts';
+import { decodeWelcome, type PeerWelcome, saysOtherDisk } from './handshake.ts';
 import {
   BACKOFF_MS_MAX,
   BACKOFF_MS_MIN,
@@ -25,7 +25,7 @@ import { StreamCompression } from './stream-compression.ts';
 
 export interface OutgoingStreamOptions {
   readonly lane: Lane;
-  readonly peer: Callee & { readonly id: ServerId };
+  readonly peer: DialTarget & { readonly id: ServerId };
   readonly tls: ServerTls | null;
   /** Returns the encoded handshake, which is the first frame on each connection. */
   hello(): Uint8Array;
@@ -33,7 +33,7 @@ export interface OutgoingStreamOptions {
    * Returns why this server refuses the peer process that has accepted its handshake, or null if it
    * doesn't.
    */
-  refusalOf(welcome: Welcome): string | null;
+  refusalOf(welcome: PeerWelcome): string | null;
   readonly queueBytesMax: number;
   readonly nowMs: () => number;
   /** Returns the total time that this thread's event loop has been idle, in ms. */
@@ -372,7 +372,7 @@ function framesOf(due: readonly (PeerMessage | EncodedFrame)[]): Uint8Array[] {
   return frames;
 }
 
-function welcomeOf(reply: Uint8Array): Welcome | null {
+function welcomeOf(reply: Uint8Array): PeerWelcome | null {
   try {
     return decodeWelcome(reply);
   } catch {

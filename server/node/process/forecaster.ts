@@ -6,7 +6,7 @@ import { type Forecast, ForecastSchema } from '../../../proto/evenkeel/v1/cluste
 import type { Audit } from '../../audit/audit.ts';
 import type { PageUsage } from '../../books/file/pages.ts';
 import { SqliteBooks } from '../../books/storage/sqlite-books.ts';
-import { accountsIn, accountsMaxOf } from '../../core/server/memory.ts';
+import { accountsMaxOf, accountUsage } from '../../core/server/memory.ts';
 import type { LedgerUnit } from '../../core/unit/unit.ts';
 import { GrowthTracker, type ReplicaSize } from './growth.ts';
 
@@ -63,7 +63,7 @@ export class Forecaster {
     const { receivedBytesPerSecond } = this.#growth.record;
     const sum = (key: keyof PageUsage) =>
       this.#samples.values().reduce((all, one) => all + one[key], 0);
-    const { accounts, accountsMax } = accountsIn(this.#units, accountsMaxOf(this.#memoryBytes));
+    const { accounts, accountsMax } = accountUsage(this.#units, accountsMaxOf(this.#memoryBytes));
     const diskRoomBytes = spareBytes + sum('freeBytes');
     return create(ForecastSchema, {
       measuredMs,

@@ -57,7 +57,7 @@ export interface ServerFacts {
  * The result of inspecting a server's client port (`users`) and peer port (`peers`, which is null
  * if it has no problem).
  */
-export interface Inspection {
+export interface PortInspection {
   readonly row: NamedServer;
   readonly users: ServerFacts | PortProblem;
   readonly peers: PortProblem | null;
@@ -72,7 +72,7 @@ export async function inspectServer(
   row: NamedServer,
   self: number,
   tls: ServerTls | null,
-): Promise<Inspection> {
+): Promise<PortInspection> {
   const at = async <T>(address: string, use: (socket: Socket) => T | Promise<T>) => {
     const tcp = connect(hostAndPort(address)).on('error', () => {});
     let socket = tcp;

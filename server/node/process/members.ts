@@ -12,7 +12,7 @@ import type { PeerEndpoint } from '../peers/links.ts';
  */
 export type NamedServer = Required<ServerRow>;
 
-export function membersOf(config: ServerConfig, topology: Topology | null): NamedServer[] {
+export function namedServers(config: ServerConfig, topology: Topology | null): NamedServer[] {
   return serversOf(config, topology).map((row) => ({ ...row, certName: certNameOf(row) }));
 }
 
@@ -28,7 +28,7 @@ export function peersAmong(members: readonly NamedServer[], self: number): PeerE
  */
 export async function openTls(config: ServerConfig, log: LogLine): Promise<ServerTls | null> {
   if (config.tls === undefined) return null;
-  const { certName } = membersOf(config, null).find(({ id }) => id === config.server)!;
+  const { certName } = namedServers(config, null).find(({ id }) => id === config.server)!;
   return ServerTls.open({ ...config.tls, certName, log });
 }
 

@@ -9,14 +9,14 @@ import type { ServerConfig } from '../../system/config/config.ts';
 import type { DataFolder } from '../../system/files/data-folder.ts';
 import { isSilent, linkOf } from '../../system/net/emulation.ts';
 import type { ServerTls } from '../../system/tls/server-tls.ts';
-import { type Hello, type HelloRefusal, otherDiskRefusal } from '../peers/handshake.ts';
+import { type HelloRefusal, otherDiskRefusal, type PeerHello } from '../peers/handshake.ts';
 import { KnownDisks } from '../peers/known-disks.ts';
 import { KnownLogs } from '../peers/known-logs.ts';
 import { PeerLinks } from '../peers/links.ts';
 import { deliverNotice } from '../promotion/deliver-notice.ts';
 import { type FenceOptions, PromotionFence } from '../promotion/fence.ts';
 import { NoticeSender } from '../promotion/notice-sender.ts';
-import { membersOf, type NamedServer, peersAmong } from './members.ts';
+import { type NamedServer, namedServers, peersAmong } from './members.ts';
 import { RemovedServers } from './removed-servers.ts';
 
 export interface ServerPeersOptions {
@@ -64,7 +64,7 @@ export class ServerPeers {
 
   constructor(options: ServerPeersOptions) {
     this.#options = options;
-    this.#members = membersOf(options.config, null);
+    this.#members = namedServers(options.config, null);
     this.#knownLogs = new KnownLogs(options.folder.path, this.#logCorruption);
     this.#notices = new NoticeSender(
       (address, notice) => deliverNotice(address, notice, options.tls),
@@ -100,7 +100,7 @@ export class ServerPeers {
     const { topology } = core().registry;
     if (topology === this.#knownTopology) return;
     this.#knownTopology = topology;
-    this.#members = membersOf(config, topology);
+    this.#members = namedServers(config, topology);
     for (const peer of peersAmong(this.#members, config.server)) this.links.add(peer);
     const addresses = this.#members.map(({ peerAddress }) => peerAddress);
     for (const id of topology?.removed ?? []) this.links.retire(id, addresses);
@@ -173,7 +173,7 @@ export class ServerPeers {
     });
   }
 
-  #olderLogRefusal({ serverId, epoch, logEnd }: Hello): HelloRefusal | null {
+  #olderLogRefusal({ serverId, epoch, logEnd }: PeerHello): HelloRefusal | null {
     const hasOlder =
       this.#options.core().hasOlderLog(serverId, epoch, logEnd) ||
       this.#knownLogs.hasOlder(serverId, logEnd);

@@ -6,7 +6,7 @@ import type { ServerConfig } from '../../system/config/config.ts';
 import { writeAtomic } from '../../system/files/atomic-file.ts';
 import type { ServerTls } from '../../system/tls/server-tls.ts';
 import { inspectServer } from './inspect-server.ts';
-import { membersOf } from './members.ts';
+import { namedServers } from './members.ts';
 
 const FILE = 'release.json';
 
@@ -21,7 +21,7 @@ export async function refuseSkippedRelease(
   tls: ServerTls | null,
 ): Promise<void> {
   if (hasStarted(config.dataDir)) return;
-  const peers = membersOf(config, null).filter(({ id }) => id !== config.server);
+  const peers = namedServers(config, null).filter(({ id }) => id !== config.server);
   const results = await Promise.all(peers.map((peer) => inspectServer(peer, config.server, tls)));
   const older = results
     .flatMap(({ users }) => ('topology' in users ? [users.topology] : []))

@@ -17,7 +17,7 @@ import { arbiterStatusOf } from '../../arbiter/host.ts';
 import { auditProblems } from '../../audit/problems.ts';
 import { ALL_RIGHTS } from '../../core/access/rights.ts';
 import type { SnapshotProgress } from '../../core/catch-up/incoming-snapshot.ts';
-import type { Group } from '../../core/replication/group.ts';
+import type { RaftGroup } from '../../core/replication/group.ts';
 import type { Server } from '../../core/server/server.ts';
 import { type Placement, placementOf, REPLICAS_BY_DEFAULT } from '../../core/topology.ts';
 import type { LedgerUnit } from '../../core/unit/unit.ts';
@@ -153,7 +153,7 @@ function unprotectedLedgers({ registry, isInside }: Server): number[] {
   });
 }
 
-function recoveryView({ unit, raft }: Group): MessageInitShape<typeof RecoverySchema> {
+function recoveryView({ unit, raft }: RaftGroup): MessageInitShape<typeof RecoverySchema> {
   const { recovery, lastIndex, leader } = raft.status();
   return {
     unitId: unit,

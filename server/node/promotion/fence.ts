@@ -6,7 +6,7 @@ import type { Predecessor } from '../../core/registry/predecessor.ts';
 import type { ServerConfig } from '../../system/config/config.ts';
 import { type DataFolder, markSuperseded, noticeIn } from '../../system/files/data-folder.ts';
 import type { ServerTls } from '../../system/tls/server-tls.ts';
-import type { Hello } from '../peers/handshake.ts';
+import type { PeerHello } from '../peers/handshake.ts';
 import { deliverNotice } from './deliver-notice.ts';
 import { findNotice, isValidNotice } from './notice.ts';
 import { NOT_SIGNED, NOTICE_ACCEPTED, OTHER_CLUSTER } from './notice-sender.ts';
@@ -50,7 +50,7 @@ export class PromotionFence {
    * comes from a superseded cluster. Returns null for any other. A valid notice about this cluster
    * also stops this server.
    */
-  responseTo({ clusterId, notice }: Hello): string | null {
+  responseTo({ clusterId, notice }: PeerHello): string | null {
     const { config, predecessors } = this.#options;
     if (notice !== undefined) {
       if (findNotice(notice)?.formerId !== config.clusterId) return OTHER_CLUSTER;

@@ -6,7 +6,7 @@ import { parseJson } from '../../core/json-text.ts';
 import { readJsonFile } from '../text/text-file.ts';
 import { addressesOf, configProblems, isLoopback, linkProblems } from './checks.ts';
 import { type ConfigFields, configSchema } from './schema.ts';
-import { type Environment, withoutServiceLinks } from './service-links.ts';
+import { type EnvVars, withoutServiceLinks } from './service-links.ts';
 
 /** The configuration of one server, validated and with all defaults filled in. */
 export type ServerConfig = ConfigFields &
@@ -34,7 +34,7 @@ const ENV_PREFIX = 'EVENKEEL_';
 export function loadConfig(
   file: string,
   flags: Readonly<Record<string, string | number | boolean | undefined>> = {},
-  environment: Environment = process.env,
+  environment: EnvVars = process.env,
 ): ServerConfig {
   const problems: string[] = [];
   const input = readFile(file);
@@ -68,7 +68,7 @@ export function loadConfig(
  * Removes the variables meant for client commands: EVENKEEL_CLIENT, and EVENKEEL_SERVERS if it is a
  * list of host:port. As JSON, the latter sets the server's own `servers`.
  */
-function withoutClientSettings(env: Environment): Environment {
+function withoutClientSettings(env: EnvVars): EnvVars {
   const { EVENKEEL_CLIENT: _, EVENKEEL_SERVERS: servers, ...others } = env;
   const isForClients = servers?.split(',').every((address) => isAddress(address.trim())) ?? true;
   return isForClients ? others : { ...others, EVENKEEL_SERVERS: servers };

@@ -1,4 +1,4 @@
-export type Environment = Readonly<Record<string, string | undefined>>;
+export type EnvVars = Readonly<Record<string, string | undefined>>;
 
 const HOST_SUFFIX = '_SERVICE_HOST';
 /**
@@ -12,7 +12,7 @@ const PORT_URL = /^(tcp|udp|sctp):\/\//;
  * Removes the variables that Kubernetes sets for each Service in the namespace. Those of a Service
  * named evenkeel or evenkeel-something would look like settings.
  */
-export function withoutServiceLinks(env: Environment): Environment {
+export function withoutServiceLinks(env: EnvVars): EnvVars {
   const services = Object.keys(env)
     .filter((name) => name.endsWith(HOST_SUFFIX))
     .map((name) => name.slice(0, -HOST_SUFFIX.length));

@@ -7,7 +7,7 @@ import { hostAndPort } from './host-and-port.ts';
 import { HANDSHAKE_MS_MAX } from './limits.ts';
 
 /** The server to connect to: its host:port, and the name that its certificate must have. */
-export interface Callee {
+export interface DialTarget {
   readonly address: string;
   readonly certName: string;
 }
@@ -24,7 +24,7 @@ export class WrongCallee extends Error {
  */
 export async function securePeer(
   tcp: Socket,
-  callee: Callee,
+  callee: DialTarget,
   tls: ServerTls | null,
   protocols: readonly string[] = ['h2'],
   verify: typeof verifyPeer = verifyPeer,

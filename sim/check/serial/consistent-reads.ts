@@ -2,7 +2,7 @@ import { PendingState } from '../../../ledger/layout.ts';
 import { AccountBit, Flag, has } from '../../../ledger/model/fields.ts';
 import type { ModelLedger } from '../../../ledger/model/ledger.ts';
 import type { LoadReadResult, SeenAccount } from '../../load/read-results.ts';
-import { accountText, idText, spanText, stepText } from './explain.ts';
+import { accountText, idLabel, spanText, stepText } from './explain.ts';
 import type { ClientHistory, TimeSpan } from './history.ts';
 import { ConflictKeys, type HistoryStep, newModel, tryStep } from './steps.ts';
 
@@ -127,7 +127,7 @@ class ReadExplainer {
         : `no set of whole transactions explains ${nameOf(this.#result)}`,
       ...accounts.map((account) => `shown: ${accountText(account)}`),
       ...ids.map(
-        (id) => `shown: ${idText(id)} ${stateText(transfers.find((one) => one.id === id)?.state)}`,
+        (id) => `shown: ${idLabel(id)} ${stateText(transfers.find((one) => one.id === id)?.state)}`,
       ),
       ...accounts.map(({ id }) => `before: ${accountText(this.#ledger.accounts.get(id)!)}`),
       ...steps.slice(0, STEPS_MAX).map((step) => `meanwhile: ${stepText(step)}`),

@@ -78,7 +78,7 @@ export function stepText(step: HistoryStep): string {
     case 'booking':
       return `${request} answer lost: created ${step.amounts.join(', ')}`;
     case 'burning':
-      return `${request} answer lost: burns ${idText(step.id)}`;
+      return `${request} answer lost: burns ${idLabel(step.id)}`;
     case 'expiry':
       return `${request} expires`;
     case 'given':
@@ -104,11 +104,11 @@ function eventText(event: TransferFields): string {
     ([name, flag]) => name !== 'linked' && has(event, flag),
   );
   return [
-    idText(id),
+    idLabel(id),
     `${debit}→${credit}`,
     amount === U128_MAX ? 'all' : amount,
     ...flags.map(([name]) => name),
-    ...(pendingId === 0n ? [] : [idText(pendingId)]),
+    ...(pendingId === 0n ? [] : [idLabel(pendingId)]),
   ].join(' ');
 }
 
@@ -116,7 +116,7 @@ function eventText(event: TransferFields): string {
  * Formats a transfer id of the simulated load as `#request`, or `#request.index` for a later
  * transfer of the request. Both numbers are encoded in the id.
  */
-export function idText(id: bigint): string {
+export function idLabel(id: bigint): string {
   const member = (id >> 64n) & 0xfn;
   return `#${id & 0xffff_ffffn}${member === 0n ? '' : `.${member}`}`;
 }

@@ -2,7 +2,7 @@ import type { LedgerUnit } from '../../../server/core/unit/unit.ts';
 import { startLoad } from '../../load/load.ts';
 import { TrialBalances } from '../../load/trial-balances.ts';
 import type { RunPlan } from '../../plan/plan.ts';
-import { ledgersOf } from '../../run/settings.ts';
+import { ledgerOptions } from '../../run/settings.ts';
 import { World } from '../../world/world.ts';
 import type { CheckedRun } from '../checker.ts';
 import { SafetyWatch } from '../watch.ts';
@@ -13,7 +13,7 @@ import { SafetyWatch } from '../watch.ts';
  */
 export function loadedRun(plan: RunPlan, during: (world: World) => void = () => {}): CheckedRun {
   const watch = new SafetyWatch();
-  const world = new World({ seed: plan.seed, units: plan.units, watch, ...ledgersOf(plan) });
+  const world = new World({ seed: plan.seed, units: plan.units, watch, ...ledgerOptions(plan) });
   world.start();
   const load = startLoad(world, plan);
   const balances = new TrialBalances(world, 100);

@@ -7,7 +7,13 @@ import { OLDER_RELEASE } from '../../world/releases.ts';
 import type { World } from '../../world/world.ts';
 import { type Fault, isAdminOp, needsArbiter } from '../faults.ts';
 import type { FaultRecord, TimedFault } from '../plan.ts';
-import { type ClusterView, linksOf, type ServerLink, serversOf, unitsLedBy } from '../targets.ts';
+import {
+  faultLinks,
+  type ServerLink,
+  serversOf,
+  type TargetCluster,
+  unitsLedBy,
+} from '../targets.ts';
 import { faultText } from '../text.ts';
 import { type ActiveFault, activeAt } from './active.ts';
 import { AdminOps } from './admin-ops.ts';
@@ -161,12 +167,12 @@ export class FaultInjector {
     }
   }
 
-  get #view(): ClusterView {
+  get #view(): TargetCluster {
     return { hosts: this.#world.machines, topology: this.#world.topology };
   }
 
   #linksOf(what: Fault): ServerLink[] {
-    return 'from' in what ? linksOf(this.#view, what) : [];
+    return 'from' in what ? faultLinks(this.#view, what) : [];
   }
 
   #serversOf(what: Fault): ServerId[] {

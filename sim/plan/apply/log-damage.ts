@@ -1,4 +1,4 @@
-import { DAMAGES, type Damage } from '../../../server/books/file/page-damage.ts';
+import { DAMAGES, type DamageKind } from '../../../server/books/file/page-damage.ts';
 import { BLOCK_BYTES } from '../../../server/core/log/format.ts';
 import type { SimDisk } from '../../world/disk.ts';
 import type { Random } from '../../world/random.ts';
@@ -15,7 +15,7 @@ export function corruptLog(disk: SimDisk, random: Random): void {
   if (page !== null) damagePage(disk, page, random.pick(DAMAGES), random);
 }
 
-export function damagePage(disk: SimDisk, page: Page, how: Damage, random: Random): void {
+export function damagePage(disk: SimDisk, page: Page, how: DamageKind, random: Random): void {
   const { name, offset, bytes } = page;
   const usedBytes = 1 + bytes.findLastIndex((byte) => byte !== 0);
   const file = disk.fileAt(name, offset);

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { HEALTHY_LINK } from '../../world/network.ts';
 import { World } from '../../world/world.ts';
 import type { Fault } from '../faults.ts';
-import { linksOf, serversOf } from '../targets.ts';
+import { faultLinks, serversOf } from '../targets.ts';
 import type { ActiveFault } from './active.ts';
 import { setHosts } from './hosts.ts';
 import { setLinks } from './links.ts';
@@ -11,7 +11,7 @@ function start() {
   const world = new World({ seed: 1, units: 1 });
   const active = (...faults: Fault[]): void => {
     const all = faults.map((what): ActiveFault => {
-      if ('from' in what) return { what, servers: [], links: linksOf(world, what) };
+      if ('from' in what) return { what, servers: [], links: faultLinks(world, what) };
       return { what, servers: 'at' in what ? serversOf(world, what.at) : [], links: [] };
     });
     setLinks(world, all);

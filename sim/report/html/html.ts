@@ -1,5 +1,5 @@
 /** The content of a table cell: text, which will be escaped, or HTML that is already safe. */
-export type Cell = string | number | { readonly html: string };
+export type TableCell = string | number | { readonly html: string };
 
 /** On a phone, a table with more columns shows each row as a block of labelled values. */
 const NARROW_COLUMNS_MAX = 3;
@@ -11,7 +11,7 @@ const NARROW_COLUMNS_MAX = 3;
 export function table(
   caption: string,
   head: readonly string[],
-  rows: readonly (readonly Cell[])[],
+  rows: readonly (readonly TableCell[])[],
   text: readonly number[] = [],
 ): string {
   const align = (i: number) => (text.includes(i) ? ' class="text"' : '');
@@ -27,12 +27,12 @@ export function table(
   return `<div class="scroll${stacks ? ' stacks' : ''}"><table>${title}<thead><tr>${heads.join('')}</tr></thead><tbody>${lines.join('')}</tbody></table></div>`;
 }
 
-export function htmlOf(cell: Cell): string {
+export function htmlOf(cell: TableCell): string {
   return typeof cell === 'object' ? cell.html : escaped(`${cell}`);
 }
 
 /** Returns a pass or fail badge, which differs in its word and symbol as well as in colour. */
-export function passed(pass: boolean): Cell {
+export function passed(pass: boolean): TableCell {
   return {
     html: pass
       ? '<span class="ok nowrap">✓ pass</span>'

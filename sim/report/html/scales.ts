@@ -2,12 +2,12 @@ import { HOUR_MS, MINUTE_MS } from '../../../proto/time.ts';
 import { timeText } from './format.ts';
 
 /** A chart axis: `at` maps a value to a coordinate, clamped to the axis's range. */
-export interface Scale {
+export interface AxisScale {
   readonly at: (value: number) => number;
   readonly ticks: readonly number[];
 }
 
-export interface TimeScale extends Scale {
+export interface TimeScale extends AxisScale {
   readonly fromMs: number;
   readonly toMs: number;
   readonly label: (ms: number) => string;
@@ -27,7 +27,7 @@ const TIME_STEPS_MS = [
  * Returns a linear mapping of `min` to the coordinate `from` and `max` to `to`, clamped to that
  * range.
  */
-export function linear(min: number, max: number, from: number, to: number): Scale['at'] {
+export function linear(min: number, max: number, from: number, to: number): AxisScale['at'] {
   return (value) => {
     const share = Math.min(1, Math.max(0, (value - min) / (max - min)));
     return roundCoord(from + share * (to - from));
@@ -35,7 +35,7 @@ export function linear(min: number, max: number, from: number, to: number): Scal
 }
 
 /** Returns a linear axis from 0 to a round number above `max`, with about 3 steps of at least 1. */
-export function countScale(max: number, from: number, to: number): Scale {
+export function countScale(max: number, from: number, to: number): AxisScale {
   const least = Math.max(max, 1) / 3;
   const power = 10 ** Math.floor(Math.log10(least));
   const times = [1, 2, 2.5, 5, 10].find((one) => one * power >= least - 1e-9)!;
@@ -48,7 +48,7 @@ export function countScale(max: number, from: number, to: number): Scale {
  * Returns a logarithmic axis over the decades that contain `min` and `max`, from 0.1 at the lowest,
  * with a tick at each power of 10.
  */
-export function logScale(min: number, max: number, from: number, to: number): Scale {
+export function logScale(min: number, max: number, from: number, to: number): AxisScale {
   const low = Math.floor(Math.log10(Math.max(min, 0.1)) + 1e-9);
   const high = Math.max(low + 1, Math.ceil(Math.log10(Math.max(max, 0.1)) - 1e-9));
   const at = linear(low, high, from, to);

@@ -1,5 +1,5 @@
 import { escaped } from './html.ts';
-import { roundCoord, type Scale } from './scales.ts';
+import { type AxisScale, roundCoord } from './scales.ts';
 
 /** The attributes of an SVG element. Those that are undefined are left out. */
 type Attributes = Readonly<Record<string, string | number | undefined>>;
@@ -61,7 +61,7 @@ type Label = (value: number) => string;
  * of `lastX` ends at its line, so that it stays in the picture.
  */
 export function xAxis(
-  { at, ticks }: Scale,
+  { at, ticks }: AxisScale,
   label: Label,
   top: number,
   bottom: number,
@@ -78,7 +78,7 @@ export function xAxis(
 }
 
 /** Draws a grid line from `left` to `right` at each tick, with its label to the left. */
-export function yAxis({ at, ticks }: Scale, label: Label, left: number, right: number): string {
+export function yAxis({ at, ticks }: AxisScale, label: Label, left: number, right: number): string {
   const drawn = ticks.map((value) => {
     const y = at(value);
     return line('grid', left, y, right, y) + text('', left - 6, y + 4, label(value), 'end');

@@ -1,6 +1,6 @@
 import { TARGETS, type YearCost } from '../budget.ts';
 import { percent, timeText } from '../html/format.ts';
-import { type Cell, section, table } from '../html/html.ts';
+import { section, type TableCell, table } from '../html/html.ts';
 import type { RunReport } from '../report.ts';
 
 /**
@@ -9,7 +9,7 @@ import type { RunReport } from '../report.ts';
 export function budgetSection({ budget, record }: RunReport): string {
   const { downMs, targets, year, yearTotal } = budget;
   const spent = targets.map(
-    ({ target, allowedMs, spent: times, yearAllowedMs, yearSpent }): Cell[] => [
+    ({ target, allowedMs, spent: times, yearAllowedMs, yearSpent }): TableCell[] => [
       percent(target),
       timeText(allowedMs),
       timesText(times),
@@ -40,7 +40,7 @@ export function budgetSection({ budget, record }: RunReport): string {
   );
 }
 
-function costRow({ what, rate, events, downMsAnEvent, downMsAYear, spent }: YearCost): Cell[] {
+function costRow({ what, rate, events, downMsAnEvent, downMsAYear, spent }: YearCost): TableCell[] {
   const sum = events === 0;
   return [
     what,
@@ -52,7 +52,7 @@ function costRow({ what, rate, events, downMsAnEvent, downMsAYear, spent }: Year
   ];
 }
 
-function shareText(share: number): Cell {
+function shareText(share: number): TableCell {
   const text = percent(Number(share.toPrecision(3)));
   return share > 1 ? { html: `<span class="wrong">${text}, over budget</span>` } : text;
 }

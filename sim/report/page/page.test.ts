@@ -6,7 +6,7 @@ import { failover, faultSeen, HEALTHY } from '../testing/failover.ts';
 import { checksOf } from '../testing/parse-page.ts';
 import { logOf, PLAN } from '../testing/records.ts';
 import { expectSameMetrics } from '../testing/same-metrics.ts';
-import { pageOf } from './page.ts';
+import { runPage } from './page.ts';
 
 const reportFor = (change: Partial<RunRecord> = {}) =>
   reportOf(failover(change), {
@@ -33,18 +33,18 @@ describe('the page of a run', () => {
     ['without a request', { requests: logOf([]) }],
   ])('shows the metrics of the JSON line: %s', (_, change) => {
     const report = reportFor(change);
-    expectSameMetrics(pageOf(report), jsonOf(report));
+    expectSameMetrics(runPage(report), jsonOf(report));
   });
 
   it('begins with the verdict and the timeline, and has the checks below them', () => {
-    const page = pageOf(reportFor());
+    const page = runPage(reportFor());
     expect(page).toMatch(/<p class="verdict .*<\/p>\n<\/header>\n<section><h2>Timeline</);
     const titles = [...page.matchAll(/<h2>(.*?)</g)].map(([, title]) => title);
     expect(titles.slice(0, 3)).toEqual(['Timeline', 'Checks', 'Figures']);
   });
 
   it('names a failed check in the verdict and shows it, and collapses the passed ones', () => {
-    const page = pageOf(reportFor());
+    const page = runPage(reportFor());
     expect(page).toMatch(/1 of \d+ checks failed \(availability\)/);
     const dirty = page.replace(/<details>.*?<\/details>/g, '');
     expect(checksOf(dirty).map(({ check }) => check)).toEqual(['availability']);
@@ -53,18 +53,18 @@ describe('the page of a run', () => {
   it('notices a metric that differs', () => {
     const report = reportFor();
     const json = { ...jsonOf(report), longest_gap_ms: 450.1 };
-    expect(() => expectSameMetrics(pageOf(report), json)).toThrow();
+    expect(() => expectSameMetrics(runPage(report), json)).toThrow();
   });
 
   it('opens without a network, and is complete without its script', () => {
-    const page = pageOf(reportFor());
+    const page = runPage(reportFor());
     expect(page).toContain("default-src 'none'");
     expect(page).not.toMatch(/https?:|<link|<img|src=|url\((?!#)|@import/);
     expect(page.indexOf('<script>')).toBeGreaterThan(page.indexOf('</footer>'));
   });
 
   it('shows hypothesis, faults, milestones, proofs, budget and the command', () => {
-    const page = pageOf(reportFor());
+    const page = runPage(reportFor());
     for (const text of [
       'When hz1 goes, the rest serves on.',
       'hz1 goes',
@@ -80,7 +80,7 @@ describe('the page of a run', () => {
   });
 
   it('shows what went wrong, with all markup escaped', () => {
-    const page = pageOf(reportFor(BAD));
+    const page = runPage(reportFor(BAD));
     for (const text of [
       'unit 1 &lt; unit 2',
       '&lt;b&gt;hz1',
@@ -103,7 +103,7 @@ describe('the page of a run', () => {
       server: 1,
       term: 1,
     }));
-    const page = pageOf(reportFor({ plan: { ...PLAN, units: 64 }, faults, leaders }));
+    const page = runPage(reportFor({ plan: { ...PLAN, units: 64 }, faults, leaders }));
     const [whole] = page.match(/<svg viewBox[\s\S]*?<\/svg>/g) ?? [];
     expect(whole!.match(/<rect class="fault"/g)).toHaveLength(20);
     // One more bar stands in the legend.
@@ -119,7 +119,7 @@ describe('the page of a run', () => {
       { loadEndedMs: 86_400_000, endedMs: 86_460_000 },
       { requests: logOf([]), money: [], checksMade: {}, coverage: {} },
     ]) {
-      const page = pageOf(reportFor(change));
+      const page = runPage(reportFor(change));
       expect(page).not.toMatch(/NaN|Infinity|undefined/);
     }
   });

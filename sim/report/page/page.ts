@@ -1,7 +1,7 @@
 import { documentOf } from '../html/document.ts';
 import { timeText } from '../html/format.ts';
 import { escaped, section } from '../html/html.ts';
-import type { Incident } from '../incidents.ts';
+import type { FaultGroup } from '../incidents.ts';
 import { jsonLine } from '../json.ts';
 import { MILESTONES, type Milestones } from '../milestones.ts';
 import type { RunReport } from '../report.ts';
@@ -17,10 +17,10 @@ import {
 } from './proofs.ts';
 import { HATCHES, STYLE } from './style.ts';
 import { checksSection, faultsSection, milestonesSection, unitsSection } from './tables.ts';
-import { marksWithin, type TimeRange, timelineOf } from './timeline.ts';
+import { type ChartRange, marksWithin, runTimeline } from './timeline.ts';
 
 /** Renders a run's report as one self-contained HTML page, which can be printed or filed. */
-export function pageOf(report: RunReport): string {
+export function runPage(report: RunReport): string {
   const { record, again, isSafetyOnly } = report;
   const verdict = isSafetyOnly && report.verdict === 'pass' ? 'safe' : report.verdict;
   const body = [
@@ -72,8 +72,8 @@ function timelineSection(report: RunReport): string {
  * Renders one timeline chart with its caption. The web console finds the data by the exact text
  * `<figure data-series="`: see server/console/drill/.
  */
-function figure(report: RunReport, range: TimeRange): string {
-  const { svg, series } = timelineOf(report, range);
+function figure(report: RunReport, range: ChartRange): string {
+  const { svg, series } = runTimeline(report, range);
   const key = marksWithin(range.marks, range).map(
     ({ id }) => `<span class="nowrap"><b>${id}</b> ${MILESTONES[id]}</span>`,
   );
@@ -83,7 +83,7 @@ function figure(report: RunReport, range: TimeRange): string {
 }
 
 interface Marked {
-  readonly incident: Incident;
+  readonly incident: FaultGroup;
   readonly marks: Milestones;
 }
 
@@ -110,7 +110,7 @@ const CLOSE_MS_MIN = 600;
  * errors were normal again.
  */
 function closeUp(
-  { atMs }: Incident,
+  { atMs }: FaultGroup,
   { T3, T4, T5 }: Milestones,
   endedMs: number,
 ): [number, number] {

@@ -1,5 +1,5 @@
 import { count, timeText } from '../html/format.ts';
-import { countScale, logScale, type Scale, type TimeScale } from '../html/scales.ts';
+import { type AxisScale, countScale, logScale, type TimeScale } from '../html/scales.ts';
 import { path, yAxis } from '../html/svg.ts';
 import type { ChartFrame, LegendEntry, Panel } from './frame.ts';
 import type { TimeSeries } from './series.ts';
@@ -52,7 +52,7 @@ export function errorPanel(series: TimeSeries, time: TimeScale, frame: ChartFram
 function errorArea(
   series: TimeSeries,
   time: TimeScale,
-  { at: y }: Scale,
+  { at: y }: AxisScale,
   frame: ChartFrame,
 ): string {
   const { fromMs, bucketMs, errors, firstErrorMs } = series;
@@ -83,7 +83,7 @@ function steps(
   series: TimeSeries,
   values: Float64Array,
   time: TimeScale,
-  axis: Scale,
+  axis: AxisScale,
   name: string,
 ) {
   return path(`line ${name}`, stepPath(series, values, time, axis));
@@ -93,7 +93,7 @@ function area(
   series: TimeSeries,
   values: Float64Array,
   time: TimeScale,
-  axis: Scale,
+  axis: AxisScale,
   name: string,
 ) {
   return path(`area ${name}`, stepPath(series, values, time, axis, axis.at(0)));
@@ -103,7 +103,7 @@ function stepPath(
   { fromMs, bucketMs }: TimeSeries,
   values: Float64Array,
   time: TimeScale,
-  { at: y }: Scale,
+  { at: y }: AxisScale,
   base?: number,
 ): string {
   let d = '';

@@ -1,7 +1,7 @@
 import type { MoneyProof } from '../../check/checker.ts';
 import { cityFacts } from '../cities.ts';
 import { count, timeText } from '../html/format.ts';
-import { type Cell, escaped, passed, section, table } from '../html/html.ts';
+import { escaped, passed, section, type TableCell, table } from '../html/html.ts';
 import type { RunReport } from '../report.ts';
 
 /**
@@ -11,7 +11,7 @@ import type { RunReport } from '../report.ts';
 export function lossSection({ record, metrics }: RunReport): string {
   const { acknowledged, acknowledgedLost } = metrics;
   const { lost, found } = record.acknowledged;
-  const rows: Cell[][] = [
+  const rows: TableCell[][] = [
     ['acknowledged to a client', count(acknowledged)],
     ['found in every replica, with the same id and content', count(found)],
     ['missing, or booked with different content', count(acknowledgedLost)],
@@ -62,7 +62,7 @@ export function moneySection({ record: { money } }: RunReport): string {
   );
 }
 
-function moneyRow(name: string, rows: readonly MoneyProof[]): Cell[] {
+function moneyRow(name: string, rows: readonly MoneyProof[]): TableCell[] {
   const sum = (of: (row: MoneyProof) => bigint) =>
     count(rows.reduce((total, row) => total + of(row), 0n));
   return [
@@ -93,7 +93,7 @@ const PATH_WORDS: ReadonlyMap<string, string> = new Map([
 
 /** Renders how often the run took each rare code path, or nothing if there are no counters. */
 export function coverageSection({ record: { coverage } }: RunReport): string {
-  const rows = Object.entries(coverage).map(([what, times]): Cell[] => [
+  const rows = Object.entries(coverage).map(([what, times]): TableCell[] => [
     PATH_WORDS.get(what) ?? what,
     count(times),
   ]);
@@ -110,7 +110,7 @@ const LOG_LINES_MAX = 60;
 
 export function findingsSection({ record: { findings } }: RunReport): string {
   if (findings.length === 0) return '';
-  const rows = findings.slice(0, FINDINGS_MAX).map(({ check, text }): Cell[] => [check, text]);
+  const rows = findings.slice(0, FINDINGS_MAX).map(({ check, text }): TableCell[] => [check, text]);
   const rest =
     findings.length > FINDINGS_MAX
       ? `<p class="wrong">And ${count(findings.length - FINDINGS_MAX)} more.</p>`
@@ -121,7 +121,7 @@ export function findingsSection({ record: { findings } }: RunReport): string {
 export function logSection({ record: { log } }: RunReport): string {
   const warnings = log.filter(({ level }) => level !== 'info').slice(0, LOG_LINES_MAX);
   if (warnings.length === 0) return '';
-  const rows = warnings.map(({ atMs, server, level, text }): Cell[] => [
+  const rows = warnings.map(({ atMs, server, level, text }): TableCell[] => [
     timeText(atMs),
     `server ${server}`,
     level,

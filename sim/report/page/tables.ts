@@ -1,6 +1,6 @@
 import type { FaultRecord } from '../../plan/plan.ts';
 import { count, timeText } from '../html/format.ts';
-import { type Cell, escaped, passed, section, table } from '../html/html.ts';
+import { escaped, passed, section, type TableCell, table } from '../html/html.ts';
 import { MILESTONES, type Milestone, type MilestoneId, type RunMilestones } from '../milestones.ts';
 import type { RunReport } from '../report.ts';
 import type { VerdictRow } from '../verdict-row.ts';
@@ -30,7 +30,7 @@ export function checksSection({ checks, isSafetyOnly }: RunReport): string {
 
 export function milestonesSection({ marks }: RunReport): string {
   const { run, incidents } = marks;
-  const rows = IDS.map((id): Cell[] => {
+  const rows = IDS.map((id): TableCell[] => {
     const mark = run[id];
     const { atMs } = mark;
     const sinceMs = atMs === null || run.T0.atMs === null ? null : atMs - run.T0.atMs;
@@ -66,7 +66,7 @@ function incidentTable({ incidents }: RunMilestones): string {
     const style = mark.missing ? ' class="wrong"' : '';
     return `<span${style}>${mark.missing ? '✗' : '–'}<sup>${number}</sup></span>`;
   };
-  const rows = incidents.map(({ incident, marks }): Cell[] => [
+  const rows = incidents.map(({ incident, marks }): TableCell[] => [
     {
       html: `<span class="nowrap" title="${escaped(incident.faults.map(({ text }) => text).join('; '))}">${timeText(incident.atMs)}</span>`,
     },
@@ -87,7 +87,7 @@ function incidentTable({ incidents }: RunMilestones): string {
 export function faultsSection({ record }: RunReport): string {
   const { faults } = record;
   if (faults.length === 0) return section('Faults', '<p>This run had no faults.</p>');
-  const rows = faults.map((fault, i): Cell[] => [
+  const rows = faults.map((fault, i): TableCell[] => [
     `${i + 1} ${fault.text}`,
     timeText(fault.atMs),
     fault.endedMs === null ? 'with the run' : timeText(fault.endedMs),
@@ -120,7 +120,7 @@ export function unitsSection({ metrics }: RunReport): string {
   );
   const shown = worst.slice(0, UNITS_SHOWN_MAX);
   const others = worst[UNITS_SHOWN_MAX];
-  const rows = shown.map(({ unit, hit, longestGapMs, rtoMs }): Cell[] => [
+  const rows = shown.map(({ unit, hit, longestGapMs, rtoMs }): TableCell[] => [
     `unit ${unit}`,
     hit ? 'yes' : 'no',
     timeText(longestGapMs),

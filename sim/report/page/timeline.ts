@@ -20,7 +20,7 @@ export interface Timeline {
 }
 
 /** A time range of a run to draw as a timeline. `id` must be unique within the page. */
-export interface TimeRange {
+export interface ChartRange {
   readonly id: string;
   readonly title: string;
   readonly fromMs: number;
@@ -31,14 +31,14 @@ export interface TimeRange {
 const PANELS_APART = 9;
 const MARKS_HEIGHT = 22;
 
-export function timelineOf({ record }: RunReport, range: TimeRange): Timeline {
+export function runTimeline({ record }: RunReport, range: ChartRange): Timeline {
   const series = seriesOf(record.requests, range.fromMs, range.toMs);
   return { svg: FRAMES.map((frame) => drawing(record, range, series, frame)).join(''), series };
 }
 
 function drawing(
   record: RunRecord,
-  range: TimeRange,
+  range: ChartRange,
   series: TimeSeries,
   frame: ChartFrame,
 ): string {
@@ -86,7 +86,7 @@ function drawing(
 /** Returns the recovery milestones that were reached within a time range, with their times. */
 export function marksWithin(
   marks: Milestones,
-  { fromMs, toMs }: Pick<TimeRange, 'fromMs' | 'toMs'>,
+  { fromMs, toMs }: Pick<ChartRange, 'fromMs' | 'toMs'>,
 ): { readonly id: MilestoneId; readonly atMs: number }[] {
   return (Object.keys(MILESTONES) as MilestoneId[]).flatMap((id) => {
     const { atMs } = marks[id];

@@ -1,7 +1,7 @@
 /**
  * Returns the visible text of each element of an HTML report that has a `data-field`, by that key.
  */
-export function fieldsOf(page: string): Map<string, string> {
+export function pageFields(page: string): Map<string, string> {
   const fields = new Map<string, string>();
   for (const [, name, text] of page.matchAll(/<\w+ data-field="([^"]+)">([^<]*)</g)) {
     if (fields.has(name!)) throw new Error(`${name} stands twice on the page`);
@@ -11,7 +11,7 @@ export function fieldsOf(page: string): Map<string, string> {
 }
 
 /** Parses a formatted value: `1,234.5 ms` is 1234.5, `99.5 %` is 0.995, and `never` is null. */
-export function numberOf(text: string): number | null {
+export function parseFigure(text: string): number | null {
   if (text === 'never') return null;
   const [, figure, unit] = /^(-?[\d,]+(?:\.\d+)?)(| %| ms| \/s)$/.exec(text) ?? [];
   if (figure === undefined) throw new Error(`'${text}' is no figure`);

@@ -17,7 +17,7 @@ import { freePorts } from '../../../live/cluster/free-ports.ts';
 import type { LocalCluster } from '../../../live/cluster/local-cluster.ts';
 import { until } from '../../../live/until.ts';
 import { COLUMNS, type EventRow, rowOf } from '../../../tools/feed/row.ts';
-import type { Random } from '../../../tools/migrate/generate/random.ts';
+import type { BankRandom } from '../../../tools/migrate/generate/random.ts';
 import { connect, startCluster } from './cluster.ts';
 import { Command } from './command.ts';
 import { type Defer, tempFolder } from './defer.ts';
@@ -50,7 +50,7 @@ export class FeedLedger {
   readonly cluster: LocalCluster;
   readonly client: EvenkeelClient;
   readonly #defer: Defer;
-  readonly #random: Random;
+  readonly #random: BankRandom;
   readonly #accounts = new Map<number, bigint[]>(LEDGERS.map((ledger) => [ledger, []]));
 
   static async start(defer: Defer, given?: LocalCluster): Promise<FeedLedger> {

@@ -2,7 +2,7 @@ import { debitBalance, TransferCode } from '../../../bank/basics/chart.ts';
 import { recordsIn as believedOf } from '../../../bank/control-records/records.ts';
 import { Institution } from '../../../bank/institution/institution.ts';
 import { allNames, claimId, isClaim, nameIn } from '../../../bank/names/claims.ts';
-import type { Booking } from '../../../bank/statements/line.ts';
+import type { LineTransfer } from '../../../bank/statements/line.ts';
 import type { EvenkeelClient } from '../../../client/index.ts';
 import { codeOf } from '../../../ledger/fields.ts';
 import { TransferWord } from '../../../ledger/layout.ts';
@@ -63,7 +63,7 @@ class AccountNames {
 export async function recordsFromBundle(bundle: Bundle, pause: Pause): Promise<BankRecords> {
   const [days, names, notes] = [new BusinessDays(), new AccountNames(), new BundleNotes(bundle)];
   const claimed = new Set<bigint>();
-  const onControlAccounts: Booking[] = [];
+  const onControlAccounts: LineTransfer[] = [];
   let legs = 0;
   for (const leg of legsByTime(bundle)) {
     legs += 1;
@@ -133,7 +133,7 @@ export async function recordsFromCluster(
   return { days, names, notes: new BundleNotes(bundle), limits };
 }
 
-export function bookingOf(leg: TransferCursor, notes: BundleNotes): Booking {
+export function bookingOf(leg: TransferCursor, notes: BundleNotes): LineTransfer {
   const { words, body } = leg;
   const note = notes.of(leg);
   return {

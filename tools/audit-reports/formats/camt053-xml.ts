@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto';
 import { BankError } from '../../../bank/basics/error.ts';
 import { isIban, normalName, parseName } from '../../../bank/names/name.ts';
-import { type Booking, type LineDates, labelOf } from '../../../bank/statements/line.ts';
+import { type LineDates, type LineTransfer, labelOf } from '../../../bank/statements/line.ts';
 import {
   type NameDirectory,
   partiesOf,
@@ -59,7 +59,7 @@ export interface StatementSummary {
 }
 
 export interface StatementEntry extends LineDates {
-  readonly booking: Booking;
+  readonly booking: LineTransfer;
   readonly isCredit: boolean;
 }
 

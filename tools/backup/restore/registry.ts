@@ -1,8 +1,8 @@
 import type { CutAbout } from '../../../server/audit/export/cut-about.ts';
 import { ALL_LEDGERS, LOCAL } from '../../../server/core/access/grant.ts';
-import type { RightsChange } from '../../../server/core/registry/access-change.ts';
+import type { RightsUpdate } from '../../../server/core/registry/access-change.ts';
 import type { RegistryEntry } from '../../../server/core/registry/entry.ts';
-import type { Survives } from '../../../server/core/topology.ts';
+import type { FailureDomain } from '../../../server/core/topology.ts';
 import type { ServerConfig } from '../../../server/system/config/config.ts';
 
 /**
@@ -15,11 +15,11 @@ import type { ServerConfig } from '../../../server/system/config/config.ts';
 export function registryEntries(
   { registry, time }: Pick<CutAbout, 'registry' | 'time'>,
   { zones, servers, units, spareUnits, copies, access }: ServerConfig,
-  survives: Survives,
+  survives: FailureDomain,
 ): RegistryEntry[] {
   const topology = { zones, servers, units, spareUnits, copies, ledgers: registry.ledgers };
   const hasRights = access.administrators.length > 0;
-  const changes = registry.grants.map(({ ledger, ...grant }): RightsChange => {
+  const changes = registry.grants.map(({ ledger, ...grant }): RightsUpdate => {
     return { change: 'grant', ...grant, ledgers: ledger === ALL_LEDGERS ? [] : [ledger] };
   });
   if (registry.reserved)

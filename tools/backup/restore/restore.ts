@@ -3,7 +3,7 @@ import { dirname, join, resolve } from 'node:path';
 import { votersOnly } from '../../../consensus/membership.ts';
 import { successorSecret } from '../../../server/audit/signing/keys.ts';
 import { EvenkeelError } from '../../../server/core/error.ts';
-import type { Survives } from '../../../server/core/topology.ts';
+import type { FailureDomain } from '../../../server/core/topology.ts';
 import { checkConfig } from '../../../server/system/config/config.ts';
 import type { ConfigInput } from '../../../server/system/config/schema.ts';
 import { writeAtomicText } from '../../../server/system/files/atomic-file.ts';
@@ -28,7 +28,7 @@ export interface NewCluster {
   readonly clusterId: string;
   readonly servers: number;
   /** The failure that a commit must survive: that of a zone (the default) or of a city. */
-  readonly survives?: Survives;
+  readonly survives?: FailureDomain;
   /**
    * Writes everything except the data folders into the cluster's folder, including the audit
    * `secret`. Returns each server's configuration and the path for its data.

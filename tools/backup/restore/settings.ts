@@ -1,7 +1,7 @@
 import { movedConsole } from '../../../server/api/console/addresses.ts';
 import type { CutAbout } from '../../../server/audit/export/cut-about.ts';
 import type { CutSettings } from '../../../server/audit/export/cut-settings.ts';
-import type { Survives } from '../../../server/core/topology.ts';
+import type { FailureDomain } from '../../../server/core/topology.ts';
 import { checkConfig, setPath } from '../../../server/system/config/config.ts';
 import type { ConfigInput } from '../../../server/system/config/schema.ts';
 
@@ -18,7 +18,7 @@ export interface DroppedSetting {
 
 export interface CarriedSettings {
   readonly configs: readonly ConfigInput[];
-  readonly survives: Survives;
+  readonly survives: FailureDomain;
   readonly dropped: readonly DroppedSetting[];
 }
 

@@ -21,7 +21,7 @@ export interface KafkaSecrets {
  * Builds the Kafka client's TLS and SASL options from the files that the address names. Throws
  * `unknown_target` if one can't be used.
  */
-export function credentialsOf(
+export function kafkaCredentials(
   { tls, sasl }: KafkaAddress,
   secrets: KafkaSecrets,
 ): ConnectionOptions {

@@ -1,5 +1,5 @@
 import type { BaseOptions, ConnectionOptions } from '@platformatic/kafka';
-import { type EventRun, endOf, type FeedSource, type FeedTarget } from '../target.ts';
+import { type EventRun, type FeedSource, type FeedTarget, runEnd } from '../target.ts';
 import { CURSORS_ENDING, type KafkaAddress, topicOf } from './address.ts';
 import { brokerProbe, findBrokers } from './brokers.ts';
 import { CURSORS_KEY, encodeCursors, type KafkaFeedState } from './cursors.ts';
@@ -161,7 +161,7 @@ function openedTarget(opened: Opened, initial: KafkaFeedState): FeedTarget {
   let stored = initial;
   const write = async (runs: readonly EventRun[]): Promise<void> => {
     const positions = new Map(stored.positions);
-    for (const run of runs) positions.set(run.unit, endOf(run));
+    for (const run of runs) positions.set(run.unit, runEnd(run));
     const cursors = { ...stored, positions };
     const closing = {
       topic: topic.name + CURSORS_ENDING,

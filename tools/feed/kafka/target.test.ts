@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { parseAddress, topicOf } from './address.ts';
-import { credentialsOf } from './credentials.ts';
+import { kafkaCredentials } from './credentials.ts';
 import { kafkaTarget } from './target.ts';
 
 const env = {};
@@ -17,7 +17,7 @@ function refusal(text: string): object {
 
 it('refuses a password file that never ends', () => {
   const address = parseAddress('kafka+tls://feed@broker:9093');
-  expect(() => credentialsOf(address, { passwordFile: '/dev/zero', env: {} })).toThrow(
+  expect(() => kafkaCredentials(address, { passwordFile: '/dev/zero', env: {} })).toThrow(
     'larger than 4 MiB',
   );
 });
@@ -86,7 +86,7 @@ it('reads the file of a password anew for each login', () => {
   const passwordFile = join(folder, 'password');
   writeFileSync(passwordFile, 'first\r\n');
   const secrets = { passwordFile, env: { EVENKEEL_KAFKA_PASSWORD: 'other' } };
-  const password = credentialsOf(parseAddress('kafka://u@b:1'), secrets).sasl?.password;
+  const password = kafkaCredentials(parseAddress('kafka://u@b:1'), secrets).sasl?.password;
   expect((password as () => string)()).toBe('first');
   writeFileSync(passwordFile, 'second');
   expect((password as () => string)()).toBe('second');

@@ -2,7 +2,7 @@ import { randomUUID } from 'node:crypto';
 import { FeedError } from '../error.ts';
 import type { OpenTarget } from '../target.ts';
 import { parseAddress } from './address.ts';
-import { credentialsOf, type KafkaSecrets } from './credentials.ts';
+import { type KafkaSecrets, kafkaCredentials } from './credentials.ts';
 
 /**
  * Returns the opener for a target such as `kafka://HOST:PORT/TOPIC`. Throws at once if the address
@@ -16,12 +16,12 @@ export function kafkaTarget(
 ): OpenTarget {
   checkNode(nodeVersion);
   const address = parseAddress(addressText);
-  credentialsOf(address, secrets);
+  kafkaCredentials(address, secrets);
   const writer = { id: randomUUID(), hasTakenOver: false, lastWrite: null };
   return async (source) => {
     const { openKafka } = await import('./open.ts');
     // Reread the credentials, because certificates may have been renewed since the last open.
-    return openKafka(address, credentialsOf(address, secrets), source, writer);
+    return openKafka(address, kafkaCredentials(address, secrets), source, writer);
   };
 }
 

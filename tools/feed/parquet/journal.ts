@@ -1,6 +1,6 @@
 import type { SharedStore } from '../../../server/system/store/store.ts';
 import { refuseForm } from '../error.ts';
-import { decodeRecord, encodeRecord, type JournalRecord } from './record.ts';
+import { decodeJournalRecord, encodeRecord, type JournalRecord } from './record.ts';
 
 /**
  * Name of the folder for the feed's journal and drafts. Readers of the Hive layout skip names that
@@ -41,7 +41,7 @@ export class LakeJournal {
       const name = `${this.#pathOf(number)} in ${this.#store.name}`;
       if (highest === number) {
         if (bytes === null) throw new Error(`${name} is listed, and can't be found`);
-        return { number, record: decodeRecord(bytes, name) };
+        return { number, record: decodeJournalRecord(bytes, name) };
       }
       number = highest;
     }

@@ -71,7 +71,7 @@ export function encodeRecord(record: JournalRecord): Buffer {
  * Parses a journal record, and verifies its format version and checksum. `name` identifies the
  * record in error messages.
  */
-export function decodeRecord(bytes: Buffer, name: string): JournalRecord {
+export function decodeJournalRecord(bytes: Buffer, name: string): JournalRecord {
   const [line = '', format, check = ''] = FIRST_LINE.exec(bytes.toString('latin1', 0, 64)) ?? [];
   const notes = format === `${FORMAT_NOTES}`;
   if (format !== undefined && format !== `${FORMAT}` && !notes) {

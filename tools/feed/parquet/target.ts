@@ -1,7 +1,7 @@
 import type { SharedStore } from '../../../server/system/store/store.ts';
 import { assertParentExists, openStore } from '../../backup/store/open-store.ts';
 import { FeedError, type FeedErrorCode } from '../error.ts';
-import { type EventRun, endOf, type OpenTarget } from '../target.ts';
+import { type EventRun, type OpenTarget, runEnd } from '../target.ts';
 import { filesOf } from './files.ts';
 import { draftsOf, Lake } from './lake.ts';
 
@@ -43,7 +43,7 @@ export function parquetTarget(location: string, { gatherMs }: { gatherMs: number
       const { positions, after } = lake.stored;
       const write = async (runs: readonly EventRun[]) => {
         const files = await filesOf(runs, source);
-        const moved = new Map(runs.map((run) => [run.unit, endOf(run)]));
+        const moved = new Map(runs.map((run) => [run.unit, runEnd(run)]));
         await lake.write(files, moved).catch((error: unknown) => Promise.reject(classify(error)));
       };
       const batchEvents = source.notes === true ? BATCH_EVENTS / 2 : BATCH_EVENTS;

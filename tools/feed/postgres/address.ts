@@ -2,14 +2,14 @@ import { isIP } from 'node:net';
 import { userInfo } from 'node:os';
 import { join } from 'node:path';
 import {
-  type Environment,
   type LibpqOptions,
   oneOf,
   optionsOf,
+  type PostgresEnv,
   refuseUri,
   wholeOf,
 } from './options.ts';
-import { type TlsSettings, tlsSettingsOf } from './tls.ts';
+import { type PostgresTls, tlsSettingsOf } from './tls.ts';
 
 const METHODS = ['none', 'password', 'md5', 'scram-sha-256', 'gss', 'sspi', 'oauth'] as const;
 export type AuthMethod = (typeof METHODS)[number];
@@ -47,7 +47,7 @@ export interface PostgresAddress {
   /** Authentication methods that the server is allowed to request (`require_auth`). */
   readonly methods: readonly AuthMethod[];
   readonly channelBinding: 'prefer' | 'require' | 'disable';
-  readonly tls: TlsSettings;
+  readonly tls: PostgresTls;
   readonly applicationName: string | undefined;
   readonly serverOptions: string | undefined;
   /**
@@ -61,7 +61,7 @@ export interface PostgresAddress {
  * Parses a libpq connection URI, with defaults from `env`. Throws `unknown_target` for any setting
  * that the feed can't honour as libpq would.
  */
-export function parseAddress(text: string, env: Environment): PostgresAddress {
+export function parseAddress(text: string, env: PostgresEnv): PostgresAddress {
   const options = optionsOf(text, env);
   const hosts = hostsOf(options);
   const tls = tlsSettingsOf(options, env);
@@ -135,7 +135,7 @@ function methodsOf(text: string | undefined): readonly AuthMethod[] {
   return METHODS.filter((method) => named.includes(method) !== isNegated);
 }
 
-function systemUser(env: Environment): string {
+function systemUser(env: PostgresEnv): string {
   try {
     return env.USER || userInfo().username;
   } catch (error) {

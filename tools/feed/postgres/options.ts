@@ -1,7 +1,7 @@
 import { FeedError } from '../error.ts';
 import { percentDecoded } from '../percent-decode.ts';
 
-export type Environment = Readonly<Record<string, string | undefined>>;
+export type PostgresEnv = Readonly<Record<string, string | undefined>>;
 
 /**
  * The libpq options that the feed supports, each with the environment variable for its default, or
@@ -65,7 +65,7 @@ const FORM = 'postgres://[USER@]HOST[:PORT][,HOST[:PORT]...][/DATABASE][?OPTION=
  * Parses a connection URI as libpq does, and fills in missing options from the environment. No
  * error message repeats a part of the URI that could be a password.
  */
-export function optionsOf(address: string, env: Environment): LibpqOptions {
+export function optionsOf(address: string, env: PostgresEnv): LibpqOptions {
   const options: Partial<Record<OptionName, string>> = {};
   const known: readonly unknown[] = Object.values(VARIABLES);
   for (const [name, value] of Object.entries(env)) {

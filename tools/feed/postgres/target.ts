@@ -5,17 +5,17 @@ import { COLUMNS, rowOf } from '../row.ts';
 import {
   checkNotes,
   type EventRun,
-  endOf,
   type FeedSource,
   type FeedTarget,
   mayContinue,
   type OpenTarget,
+  runEnd,
   type TargetPosition,
 } from '../target.ts';
 import { parseAddress } from './address.ts';
 import { connectPostgres, type PostgresLogin } from './connect.ts';
 import { notesJson, notesStatement } from './notes.ts';
-import { type Environment, refuseUri } from './options.ts';
+import { type PostgresEnv, refuseUri } from './options.ts';
 import { classifyError } from './refusals.ts';
 import { ensureNotes, ensureTables, FORMAT, FORMAT_NOTES, otherForm, SQL_TYPES } from './tables.ts';
 import { readTls } from './tls.ts';
@@ -25,7 +25,7 @@ const GATHER_MS = 200;
 
 export interface PostgresOptions {
   /** Source of libpq's `PG…` variables. The default is `process.env`. */
-  readonly env?: Environment;
+  readonly env?: PostgresEnv;
   /**
    * Returns the password. It is called at each open of the target, so the password can be rotated.
    */
@@ -109,7 +109,7 @@ function openedTarget(client: pg.Client, source: FeedSource, takeover: Takeover)
   const statement = writeStatement(client.escapeIdentifier(feedName), notes);
   let writes = 0;
   const write = async (runs: readonly EventRun[]): Promise<void> => {
-    const last = runs.map(endOf);
+    const last = runs.map(runEnd);
     const values = [
       owner,
       writes,

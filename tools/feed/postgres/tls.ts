@@ -11,14 +11,14 @@ import {
   type SecureVersion,
 } from 'node:tls';
 import { readSmallFile } from '../../../server/system/text/text-file.ts';
-import { type Environment, type LibpqOptions, oneOf, refuseUri } from './options.ts';
+import { type LibpqOptions, oneOf, type PostgresEnv, refuseUri } from './options.ts';
 
 const MODES = ['prefer', 'disable', 'allow', 'require', 'verify-ca', 'verify-full'] as const;
 /** Size limit of a TLS file. The revocation list of a large CA has tens of megabytes. */
 const FILE_BYTES_MAX = 64 * 2 ** 20;
 const VERSIONS = ['TLSv1', 'TLSv1.1', 'TLSv1.2', 'TLSv1.3'] as const;
 
-export interface TlsSettings {
+export interface PostgresTls {
   readonly mode: (typeof MODES)[number];
   readonly negotiation: 'postgres' | 'direct';
   readonly sendsCertificate: boolean;
@@ -35,7 +35,7 @@ export interface TlsSettings {
 /** Returns the options for a TLS connection to the host `name`. */
 export type TlsFor = (name: string) => ConnectionOptions;
 
-export function tlsSettingsOf(given: LibpqOptions, env: Environment): TlsSettings {
+export function tlsSettingsOf(given: LibpqOptions, env: PostgresEnv): PostgresTls {
   const isSystem = given.sslrootcert === 'system';
   const options: LibpqOptions = {
     ...(isSystem && { sslmode: 'verify-full' }),
@@ -77,7 +77,7 @@ function versionOf(
  * Reads the current TLS files, and returns a factory of connection options. Unlike libpq, it throws
  * if a named file is missing, because a requested check would be skipped.
  */
-export function readTls(settings: TlsSettings): TlsFor {
+export function readTls(settings: PostgresTls): TlsFor {
   const { mode, files, folder, sendsCertificate, minVersion, maxVersion } = settings;
   if (mode === 'disable') return () => ({});
   const usual = (name: string) =>

@@ -6,7 +6,7 @@ import {
   type Topology,
 } from '../../../client/index.ts';
 import { FailedError } from '../../terminal/exit.ts';
-import type { Progress } from '../../terminal/progress.ts';
+import type { ProgressLine } from '../../terminal/progress.ts';
 
 const POLL_MS = 250;
 /**
@@ -19,7 +19,7 @@ const IDS_TRIED_MAX = 64;
 /** What is needed to change a cluster's membership and wait for the result. */
 export interface ChangeContext {
   readonly client: Pick<EvenkeelClient, 'topology' | 'grants' | 'addServer' | 'removeServers'>;
-  readonly progress: Pick<Progress, 'step' | 'update' | 'note'>;
+  readonly progress: Pick<ProgressLine, 'step' | 'update' | 'note'>;
   /** Timeout for each membership change, including any wait for a second person's approval. */
   readonly timeoutMs: number;
 }

@@ -69,7 +69,7 @@ export interface BookRow {
 }
 
 /** A bank's parsed transaction file. */
-export interface Book {
+export interface BankFile {
   readonly path: string;
   readonly rows: readonly BookRow[];
 }

@@ -3,8 +3,8 @@ import { FileError, shown } from '../csv/file-error.ts';
 import { NO_TOTAL, type RowSection, TotalsCheck } from '../csv/sums.ts';
 import { CsvTable } from '../csv/table.ts';
 import type { CsvHeader, CsvRow, WantedColumn } from '../csv/types.ts';
-import { type Book, type BookColumn, type BookRow, COLUMNS } from './book.ts';
-import { RowReader } from './row.ts';
+import { type BankFile, type BookColumn, type BookRow, COLUMNS } from './book.ts';
+import { BookRowParser } from './row.ts';
 import { spelledWhole } from './spelling.ts';
 
 /**
@@ -41,7 +41,7 @@ export interface BookOptions {
  * Reads a bank's transaction file (book), gzipped or not. All of it is validated before this
  * returns, so that no part of a faulty file can be booked. Throws `FileError` at the first error.
  */
-export async function readBook(path: string, options: BookOptions = {}): Promise<Book> {
+export async function readBook(path: string, options: BookOptions = {}): Promise<BankFile> {
   const chunks: Buffer[] = [];
   let length = 0;
   for await (const chunk of (await openBytes(path)).all) {
@@ -57,8 +57,8 @@ export async function readBook(path: string, options: BookOptions = {}): Promise
  * Parses a bank's transaction file (book) from uncompressed bytes. `path` is used only in error
  * messages.
  */
-export function parseBook(path: string, bytes: Buffer, options: BookOptions = {}): Book {
-  const typed = new RowReader(path);
+export function parseBook(path: string, bytes: Buffer, options: BookOptions = {}): BankFile {
+  const typed = new BookRowParser(path);
   const rows: BookRow[] = [];
   const sums = new TotalsCheck<CsvRow>();
   let summed = 0;

@@ -1,6 +1,6 @@
 import { FileError, shown } from '../csv/file-error.ts';
 import {
-  type Book,
+  type BankFile,
   type BookColumn,
   type BookRow,
   type BookSide,
@@ -27,7 +27,7 @@ function isCalendarDay(text: string): boolean {
  * Validates the 10 fields of each line of a bank's transaction file, and converts them into a
  * `BookRow`. Throws `FileError`.
  */
-export class RowReader {
+export class BookRowParser {
   readonly #path: string;
   /** The rows read so far by transaction_id, to detect duplicates. */
   readonly #rows = new Map<number, BookRow>();
@@ -38,7 +38,7 @@ export class RowReader {
   readonly #days = new Map<string, string>();
   #line = 0;
 
-  constructor(path: Book['path']) {
+  constructor(path: BankFile['path']) {
     this.#path = path;
   }
 

@@ -2,7 +2,7 @@
  * Result of normalizing a number or date that a spreadsheet wrote in its display format: the
  * canonical text, or why it was refused (empty if it is simply invalid). Ambiguous text is refused.
  */
-export type Spelled = { readonly plain: string } | { readonly why: string };
+export type NormalizedText = { readonly plain: string } | { readonly why: string };
 
 /**
  * Matches a whole number, optionally with thousands separators, and with decimals if they are all
@@ -78,7 +78,7 @@ export function bareDay(cell: string): string {
  * Normalizes a whole number in a spreadsheet's notation to plain digits, with a leading minus if it
  * is negative.
  */
-export function spelledWhole(text: string): Spelled {
+export function spelledWhole(text: string): NormalizedText {
   // A negative number may have one of several minus signs, before or after it, or be in
   // parentheses.
   const minus = withoutTextMark(text.normalize('NFKC')).replace(/[−–]/, '-');
@@ -100,7 +100,7 @@ export function spelledWhole(text: string): Spelled {
  * Expands a number in scientific notation, provided that it is whole and no digits were rounded
  * away.
  */
-function spelledExponent([, first, decimals = '', power]: RegExpExecArray): Spelled {
+function spelledExponent([, first, decimals = '', power]: RegExpExecArray): NormalizedText {
   const digits = Number(power);
   if (decimals.length < digits) {
     return { why: 'a spreadsheet has rounded it: take this column from the original file' };
@@ -111,7 +111,7 @@ function spelledExponent([, first, decimals = '', power]: RegExpExecArray): Spel
 }
 
 /** Normalizes a date to YYYY-MM-DD, without checking that it exists in the calendar. */
-export function spelledDay(text: string): Spelled {
+export function spelledDay(text: string): NormalizedText {
   const day = bareDay(text).replace(/^(\d{4})(\d\d)(\d\d)$/, '$1-$2-$3');
   const first = YEAR_FIRST.exec(day);
   if (first !== null) return iso(first[1]!, first[3]!, first[4]!);
@@ -132,6 +132,6 @@ export function spelledDay(text: string): Spelled {
   return { why: 'day and month may be either way round: show the column as YYYY-MM-DD' };
 }
 
-function iso(year: string, month: string, day: string): Spelled {
+function iso(year: string, month: string, day: string): NormalizedText {
   return { plain: `${year}-${month.padStart(2, '0')}-${day.padStart(2, '0')}` };
 }

@@ -58,7 +58,7 @@ function closedUp(cell: string): string {
  * Classifies a line below the header as a data row, a total or other report decoration. `widthMax`
  * is the largest cell count of the header and the rows so far.
  */
-export function kindOf(
+export function lineKind(
   row: CsvRow,
   header: CsvHeader,
   { columns }: CsvSpec,

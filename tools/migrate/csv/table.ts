@@ -2,7 +2,7 @@ import { CsvDecoder } from './decoder.ts';
 import { FileError, shown } from './file-error.ts';
 import { findHeader } from './header.ts';
 import { CsvReader } from './reader.ts';
-import { kindOf, type LineKind } from './report-lines.ts';
+import { type LineKind, lineKind } from './report-lines.ts';
 import { ShiftDetector } from './shift-detector.ts';
 import type { CsvHeader, CsvRow, CsvSpec } from './types.ts';
 
@@ -113,7 +113,7 @@ export class CsvTable {
 
   #kindOf(row: CsvRow): LineKind {
     const widthMax = Math.max(this.header.cells.length, ...this.#widths.seen);
-    return kindOf(row, this.header, this.#form, widthMax);
+    return lineKind(row, this.header, this.#form, widthMax);
   }
 
   #withEncoding(error: unknown, { line, fields }: CsvRow): unknown {

@@ -1,5 +1,5 @@
 import type { BookOperation, BookPurpose, BookSide } from '../book/book.ts';
-import type { Random } from './random.ts';
+import type { BankRandom } from './random.ts';
 
 /**
  * The rules by which generated customers pay, withdraw and save. Amounts and balances are in haler
@@ -37,7 +37,7 @@ export interface Customer {
   balance: number;
 }
 
-export function createCustomer(accountNumber: number, random: Random): Customer {
+export function createCustomer(accountNumber: number, random: BankRandom): Customer {
   const isPensioner = random.chance(0.3);
   const income = isPensioner ? random.integer(5_000, 15_000) : random.integer(9_000, 40_000);
   const order = (
@@ -66,19 +66,19 @@ export function createCustomer(accountNumber: number, random: Random): Customer 
   return { accountNumber, orders, balance: 0 };
 }
 
-export function cashDeposit(random: Random): CustomerPayment {
+export function cashDeposit(random: BankRandom): CustomerPayment {
   const amount = random.integer(2, 150) * 100 * CROWN;
   return { side: 'credit', operation: 'cash-deposit', purpose: '', amount };
 }
 
 /**
- * Yields the transactions that a customer attempts on the nth business day of a month. `settle`
+ * Yields the transactions that a customer attempts on the nth business day of a month. `tryBook`
  * decides whether each is booked.
  */
 export function* attempts(
   customer: Customer,
   bankDay: number,
-  random: Random,
+  random: BankRandom,
 ): Generator<CustomerPayment> {
   for (const order of customer.orders) if (order.bankDay === bankDay) yield order.movement;
   // Withdrawals grow with the balance, so that no balance grows without limit in a long file.
@@ -90,7 +90,7 @@ export function* attempts(
 function withdrawal(
   operation: 'cash-withdrawal' | 'card-withdrawal',
   { balance }: Customer,
-  random: Random,
+  random: BankRandom,
 ): CustomerPayment {
   const hundreds = (balance * random.integer(5, 40)) / 100 / (100 * CROWN);
   const amount = Math.max(1, Math.floor(hundreds)) * 100 * CROWN;
@@ -115,7 +115,11 @@ export function* monthEnd({ balance }: Customer): Generator<CustomerPayment> {
  * Applies a transaction to the customer's balance, and returns whether it did. An uncovered debit
  * is usually refused, except for the bank's own charges.
  */
-export function settle(customer: Customer, movement: CustomerPayment, random: Random): boolean {
+export function tryBook(
+  customer: Customer,
+  movement: CustomerPayment,
+  random: BankRandom,
+): boolean {
   const { side, purpose, amount } = movement;
   if (side === 'credit') {
     customer.balance += amount;

@@ -7,9 +7,9 @@ import {
   cashDeposit,
   createCustomer,
   monthEnd,
-  settle,
+  tryBook,
 } from './customers.ts';
-import { Random } from './random.ts';
+import { BankRandom } from './random.ts';
 
 /** Default number of generated rows: 75 s of load at 2,000 rows/s. */
 export const ROWS_DEFAULT = 150_000;
@@ -47,10 +47,10 @@ export function generateBook(options: GenerateOptions): Generator<string> {
   if (rows / accounts > ROWS_PER_ACCOUNT_MAX) {
     throw new RangeError(`at most ${ROWS_PER_ACCOUNT_MAX} rows an account, got ${rows / accounts}`);
   }
-  return writeBook(new Random(options.seed), rows, accounts);
+  return writeBook(new BankRandom(options.seed), rows, accounts);
 }
 
-function* writeBook(random: Random, rows: number, accounts: number): Generator<string> {
+function* writeBook(random: BankRandom, rows: number, accounts: number): Generator<string> {
   const customers = Array.from({ length: accounts }, (_, index) =>
     createCustomer(index + 1, random),
   );
@@ -78,7 +78,7 @@ interface Booking {
  * Yields transactions day by day, without end. Each is applied to its customer's balance before it
  * is yielded.
  */
-function* bookings(customers: readonly Customer[], random: Random): Generator<Booking> {
+function* bookings(customers: readonly Customer[], random: BankRandom): Generator<Booking> {
   const opening = customers.map((customer) => ({ customer, movement: cashDeposit(random) }));
   yield* settleAll(opening, formatDay(FIRST_DAY_MS / DAY_MS), random);
   let bankDay = 0;
@@ -105,11 +105,11 @@ function* bookings(customers: readonly Customer[], random: Random): Generator<Bo
 function* settleAll(
   wanted: Omit<Booking, 'date'>[],
   date: string,
-  random: Random,
+  random: BankRandom,
 ): Generator<Booking> {
   random.shuffle(wanted);
   for (const { customer, movement } of wanted) {
-    if (settle(customer, movement, random)) yield { date, customer, movement };
+    if (tryBook(customer, movement, random)) yield { date, customer, movement };
   }
 }
 

@@ -2,7 +2,7 @@
  * A seeded random generator (sfc32). It must never change, so that a seed always generates the same
  * transaction file.
  */
-export class Random {
+export class BankRandom {
   #a: number;
   #b: number;
   #c = 0x9e37_79b9;

@@ -1,12 +1,12 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { type Clock, pace, parseRate, type ReplayRate } from './pacer.ts';
+import { type PacerClock, pace, parseRate, type ReplayRate } from './pacer.ts';
 
 /**
  * A clock that advances only while somebody sleeps. `late` makes a timer fire late, or early if it
  * is negative.
  */
-class FakeClock implements Clock {
+class FakeClock implements PacerClock {
   ms = 1_000;
   sleeps = 0;
   readonly #late: () => number;

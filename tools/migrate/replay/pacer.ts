@@ -1,7 +1,7 @@
 import { misuseOnError } from '../../terminal/exit.ts';
 
 /** A monotonic clock with a timer, which tests replace by a fake. */
-export interface Clock {
+export interface PacerClock {
   nowMs(): number;
   sleep(ms: number): Promise<void>;
 }
@@ -43,7 +43,7 @@ export function parseRateFlag(text: string): ReplayRate {
 export async function* pace(
   rows: number,
   rate: ReplayRate,
-  clock: Clock,
+  clock: PacerClock,
 ): AsyncGenerator<number, void> {
   if (rate === 'max') {
     if (rows > 0) yield rows;

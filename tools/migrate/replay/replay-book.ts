@@ -2,7 +2,7 @@ import { ClientError } from '../../../client/index.ts';
 import { FailedError } from '../../terminal/exit.ts';
 import type { BookRow } from '../book/book.ts';
 import { customerBalance } from './balances.ts';
-import { type Clock, pace, type ReplayRate } from './pacer.ts';
+import { type PacerClock, pace, type ReplayRate } from './pacer.ts';
 import { type PlannedTransfer, planTransfer } from './plan.ts';
 import type { ThroughputLog } from './window.ts';
 
@@ -18,7 +18,7 @@ export type BookRowTransfer = (transfer: PlannedTransfer, row: BookRow) => Promi
 export interface ReplayOptions {
   readonly rows: readonly BookRow[];
   readonly rate: ReplayRate;
-  readonly clock: Clock;
+  readonly clock: PacerClock;
   readonly log: ThroughputLog;
   readonly book: BookRowTransfer;
   /** Stops the replay. Nothing more is sent, but the responses to rows in flight are awaited. */

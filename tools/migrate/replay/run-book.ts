@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { EvenkeelClient } from '../../../client/index.ts';
 import { FailedError } from '../../terminal/exit.ts';
-import { Progress } from '../../terminal/progress.ts';
+import { ProgressLine } from '../../terminal/progress.ts';
 import type { BookRow } from '../book/book.ts';
 import { bookThrough, openAccounts } from './open.ts';
 import type { ReplayRate } from './pacer.ts';
@@ -38,7 +38,7 @@ export interface BookRun extends ReplayVerdict {
  * Never rejects: if the run ends early, the result says how far it got.
  */
 export async function runBook({ clients, rows, rate, signal }: RunBookOptions): Promise<BookRun> {
-  const progress = new Progress();
+  const progress = new ProgressLine();
   const returned = new Map<number, bigint>();
   let before: PriorState = { booked: new Map(), balances: new Map() };
   let unanswered = 0;

@@ -4,12 +4,12 @@
  */
 export const WINDOW_MS_MIN = 5_000;
 
-export interface Interval {
+export interface ReplayInterval {
   readonly fromMs: number;
   readonly toMs: number;
 }
 
-export interface WindowRate extends Interval {
+export interface WindowRate extends ReplayInterval {
   readonly answered: number;
   /** Responses per second. Undefined if the window is shorter than `WINDOW_MS_MIN`. */
   readonly perSecond: number | undefined;
@@ -43,7 +43,7 @@ export class ThroughputLog {
    * ended an idle period.
    */
   #waitingSinceMs = 0;
-  #longestGap: Interval = { fromMs: 0, toMs: 0 };
+  #longestGap: ReplayInterval = { fromMs: 0, toMs: 0 };
 
   sent(nowMs: number, count: number): void {
     this.#advance(nowMs, count);
@@ -72,11 +72,11 @@ export class ThroughputLog {
    * Returns the longest interval without a response while rows were in flight. If rows are still in
    * flight, the current wait counts until `endMs`.
    */
-  longestGap(endMs: number): Interval {
+  longestGap(endMs: number): ReplayInterval {
     return this.#outstanding === 0 ? this.#longestGap : this.#gapUntil(endMs);
   }
 
-  summary(interval: Interval, endMs: number): ThroughputSummary {
+  summary(interval: ReplayInterval, endMs: number): ThroughputSummary {
     if (!(interval.fromMs <= interval.toMs)) {
       throw new RangeError(`an interval from ${interval.fromMs} to ${interval.toMs} ms ends early`);
     }
@@ -106,7 +106,7 @@ export class ThroughputLog {
     return answered;
   }
 
-  #gapUntil(nowMs: number): Interval {
+  #gapUntil(nowMs: number): ReplayInterval {
     const longestMs = this.#longestGap.toMs - this.#longestGap.fromMs;
     const isLonger = nowMs - this.#waitingSinceMs > longestMs;
     return isLonger ? { fromMs: this.#waitingSinceMs, toMs: nowMs } : this.#longestGap;

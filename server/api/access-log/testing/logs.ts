@@ -7,7 +7,7 @@ import {
   ACCESS_LOG_FOLDER,
   type ChainName,
   EMPTY_HEAD,
-  hashOf,
+  lineHash,
   type RecordLine,
 } from '../format.ts';
 import { segmentPath } from '../segments.ts';
@@ -51,7 +51,7 @@ export function relinked(lines: readonly string[]): string[] {
   let previous = EMPTY_HEAD.hash;
   return lines.map((text, i) => {
     const forged = JSON.stringify({ ...JSON.parse(text), line: i + 1, previous });
-    previous = hashOf(forged);
+    previous = lineHash(forged);
     return forged;
   });
 }

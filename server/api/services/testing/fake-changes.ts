@@ -1,8 +1,8 @@
 import { EvenkeelError } from '../../../core/error.ts';
 import type { RequestHandle } from '../../../core/gateway/api.ts';
 import {
-  type LayoutPlan,
   type LayoutRequest,
+  type LayoutSummary,
   layoutRequestProblem,
 } from '../../../core/placement/request.ts';
 import { type ClusterChange, changeProblem } from '../../../core/registry/cluster-change.ts';
@@ -11,7 +11,7 @@ import { type ClusterChange, changeProblem } from '../../../core/registry/cluste
 export class FakeChanges {
   readonly made: ClusterChange[] = [];
   readonly layoutRequests: LayoutRequest[] = [];
-  plan: LayoutPlan = { moves: [], keepers: [] };
+  plan: LayoutSummary = { moves: [], keepers: [] };
   refusal: EvenkeelError | null = null;
 
   make(change: ClusterChange, done: (error: EvenkeelError | null) => void): RequestHandle {
@@ -24,7 +24,7 @@ export class FakeChanges {
 
   changeLayout(
     request: LayoutRequest,
-    done: (error: EvenkeelError | null, plan: LayoutPlan | null) => void,
+    done: (error: EvenkeelError | null, plan: LayoutSummary | null) => void,
   ): RequestHandle {
     const problem = layoutRequestProblem(request);
     if (problem !== null) throw new EvenkeelError('invalid_request', problem);

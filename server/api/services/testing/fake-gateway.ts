@@ -1,4 +1,4 @@
-import type { TrialBalance } from '../../../../ledger/books/trial-balance.ts';
+import type { TrialSums } from '../../../../ledger/books/trial-balance.ts';
 import {
   AccountWord,
   BALANCES_WORDS,
@@ -31,9 +31,9 @@ import { ErasureStatus } from '../../../core/gateway/api.ts';
 import { readStatements } from '../../../core/gateway/statements.ts';
 import { BALANCE_WORDS, BalanceWord } from '../../../core/reads/account-balance.ts';
 import type {
-  AccountQuery,
+  AccountFilter,
   AccountTransfersRequest,
-  TransferQuery,
+  TransferFilter,
 } from '../../../core/reads/query.ts';
 import { CROSSING_WORDS, CrossingWord } from '../../../core/unit/open-crossings.ts';
 import { concat } from '../../../core/words.ts';
@@ -54,7 +54,7 @@ export class FakeGateway implements Gateway {
   /**
    * The trial balance to return. If null, it returns a small one for whatever epoch is requested.
    */
-  balance: TrialBalance | null = null;
+  balance: TrialSums | null = null;
   /** Whether requests wait in `held` until the test calls `release` or `fail`. */
   holding = false;
   readonly held: Held[] = [];
@@ -162,14 +162,14 @@ export class FakeGateway implements Gateway {
     return this.#answer(done, account === undefined ? NO_WORDS : words);
   }
 
-  queryAccounts(query: AccountQuery, done: PageDone): RequestHandle {
+  queryAccounts(query: AccountFilter, done: PageDone): RequestHandle {
     const accounts = [...this.#accounts.values()].filter(
       (record) => query.ledger === undefined || record[AccountWord.ledger] === query.ledger,
     );
     return this.#answer(withToken(done), concat(accounts.slice(0, query.limit)));
   }
 
-  queryTransfers(query: TransferQuery, done: PageDone): RequestHandle {
+  queryTransfers(query: TransferFilter, done: PageDone): RequestHandle {
     const rows = [...this.#transfers.values()].filter(
       (row) =>
         query.amountMin === undefined || BigInt(row[TransferWord.amount]!) >= query.amountMin,

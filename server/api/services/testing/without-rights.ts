@@ -2,7 +2,7 @@ import type { Gateway } from '../../../core/gateway/api.ts';
 import { INITIAL_ACCESS } from '../../../core/registry/access-state.ts';
 import { peersMaySpeakPlaintext, type ServerTls } from '../../../system/tls/server-tls.ts';
 import type { AccessDeps } from '../../access/access.ts';
-import { Administration } from '../../access/administration.ts';
+import { AccessAdmin } from '../../access/administration.ts';
 import { Authority } from '../../access/authority.ts';
 
 /**
@@ -21,7 +21,7 @@ export function withoutRights(gateway: Gateway, tls: ServerTls | null): AccessDe
   };
   return {
     authority,
-    administration: new Administration({
+    administration: new AccessAdmin({
       authority,
       changes: { changeAccess: absent },
       askServers: absent,

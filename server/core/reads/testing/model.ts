@@ -13,7 +13,7 @@ import {
   TransferRowWord,
   TransferWord,
 } from '../../../../ledger/layout.ts';
-import type { AccountTransfersQuery, ScanQuery } from '../../books/books.ts';
+import type { AccountRowsQuery, ScanQuery } from '../../books/books.ts';
 import { putU64, u64At } from '../../words.ts';
 import { rowKindOf, rowTimestampOf } from '../row.ts';
 import type { BooksReads, MachineReads, ReadSource } from '../source.ts';
@@ -411,7 +411,7 @@ export class ModelUnit implements ReadSource {
     return this.booked.slice(0, rows).filter(({ row }) => this.#sideOf(row, handle)).length;
   }
 
-  #walk(query: AccountTransfersQuery): Uint32Array[] {
+  #walk(query: AccountRowsQuery): Uint32Array[] {
     const handle = query.accountId[0]! - 1;
     const newest = this.#positionOf(query.newestRowTimestamp);
     if (newest < 0 || newest >= this.inBooks) throw new Error('a walk starts outside of the books');

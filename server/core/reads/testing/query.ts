@@ -1,8 +1,8 @@
-import type { AccountQuery } from '../query.ts';
+import type { AccountFilter } from '../query.ts';
 import { TIMESTAMP_MAX } from '../source.ts';
 
 /** This query matches everything, oldest first. */
-export const ALL: AccountQuery = {
+export const ALL: AccountFilter = {
   fromTimestamp: 0n,
   toTimestamp: TIMESTAMP_MAX,
   reversed: false,

@@ -27,7 +27,7 @@ const { debitAccountId, creditAccountId, id, pendingId } = TransferWord;
  * can cancel it. `done` may be called at once. Its `early` events must be retried, because their
  * pending transfer is still in flight, and its `ambiguous` events match several pending transfers.
  */
-export function nameAccounts(
+export function fillAccounts(
   context: GatewayContext,
   records: Uint32Array,
   events: readonly number[],
@@ -50,25 +50,25 @@ export function nameAccounts(
       const early: number[] = [];
       let from = 0;
       for (const [i, event] of unnamed.entries()) {
-        const { failedIdsIn, isPendingKnown, holds } = homes[i]!;
+        const { failedIdsIn, isPendingKnown, matches } = homes[i]!;
         const failedIn = searched?.has(event) === true ? [] : failedIdsIn;
         if (from === rows.length || !equal(rows, from, ids, i * 4)) {
           if (failedIn.length === 0 && isPendingKnown) early.push(event);
           continue;
         }
-        const hold = holds[0]?.row ?? rows.subarray(from);
+        const hold = matches[0]?.row ?? rows.subarray(from);
         const units = [debitHome(hold, 0), creditHome(hold, 0)].map((at) =>
           context.unitOf(hold, at),
         );
         const isKnown = failedIn.length === 0 || failedIn.some((unit) => units.includes(unit));
-        if (isKnown && holds.length < 2) name(records, event, hold, 0);
+        if (isKnown && matches.length < 2) name(records, event, hold, 0);
         from += TRANSFER_ROW_WORDS;
       }
       // A later event's pending transfer may be an event that has only now got its accounts.
       nameByChains(records, events);
       done(
         early,
-        unnamed.filter((_, i) => homes[i]!.holds.length > 1),
+        unnamed.filter((_, i) => homes[i]!.matches.length > 1),
       );
     };
     const lookUp = (then: GatewayDone) => keep(findHomeRows(context, ids, unnamed.length, then));
