@@ -306,7 +306,7 @@ describe('a server', () => {
     await until(() => events.length === 2);
     const { pid } = cluster.server(1);
     expect(events).toEqual([
-      { id: 1, asked: false, code: null, signal: 'SIGKILL' },
+      { id: 1, isExpected: false, code: null, signal: 'SIGKILL' },
       { id: 1, pid },
     ]);
     expect(pid).not.toBe(old);
@@ -332,7 +332,7 @@ describe('a server', () => {
     const old = pidOf(cluster, 1);
     cluster.kill(1, 'SIGKILL');
     const exit = await once(cluster, 'exit');
-    expect(exit).toEqual([{ id: 1, asked: true, code: null, signal: 'SIGKILL' }]);
+    expect(exit).toEqual([{ id: 1, isExpected: true, code: null, signal: 'SIGKILL' }]);
     expect(cluster.server(1)).toMatchObject({ pid: null, state: 'restarting' });
     await until(() => cluster.server(1).state === 'ready');
     expect(pidOf(cluster, 1)).not.toBe(old);
