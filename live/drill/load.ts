@@ -67,7 +67,7 @@ interface LoadClient {
  */
 export class LiveLoad {
   readonly requests = new RequestTable();
-  readonly readings: LoadReadResult[] = [];
+  readonly readResults: LoadReadResult[] = [];
   readonly accounts: LoadAccounts;
   readonly wire: WireEncoder;
   /**
@@ -291,7 +291,7 @@ export class LiveLoad {
     };
     if (requests.transfers[row] === 0) {
       const seen = await this.#read(row, client, options);
-      this.readings.push({ row, accounts: [], transfers: [], ...seen });
+      this.readResults.push({ row, accounts: [], transfers: [], ...seen });
       return Outcome.ok;
     }
     const transfers = this.#transfers(row);

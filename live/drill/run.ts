@@ -168,7 +168,7 @@ class LiveRun {
    */
   async #awaitSwitchover(): Promise<void> {
     const { load, findings } = this.#engine;
-    const { resending, readings, requests } = load;
+    const { resending, readResults, requests } = load;
     if (resending === null) return;
     findings.push(...(await awaitRecovery(this.#engine, ['fenced'])).findings);
     await load.callOnce();
@@ -176,9 +176,9 @@ class LiveRun {
     const answeredNs = (row: number) =>
       BigInt(this.#startEpochMs + Math.ceil(requests.answeredMs[row]!) + 1) * 1_000_000n;
     let kept = 0;
-    for (const reading of readings)
-      if (resending.isCheckable(reading, answeredNs(reading.row))) readings[kept++] = reading;
-    readings.length = kept;
+    for (const read of readResults)
+      if (resending.isCheckable(read, answeredNs(read.row))) readResults[kept++] = read;
+    readResults.length = kept;
   }
 
   #cities(run: CheckedBooks): PromotionSummary {

@@ -48,8 +48,8 @@ export interface Checker<Run = CheckedRun> {
    * Whether the run has anything that this checker can test. If not, the check is skipped. The
    * default is true.
    */
-  appliesTo?(run: Run): boolean;
-  check(run: Run): CheckResult;
+  readonly appliesTo?: (run: Run) => boolean;
+  readonly check: (run: Run) => CheckResult;
 }
 
 export interface CheckResult {

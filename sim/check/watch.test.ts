@@ -14,7 +14,7 @@ function results(status: number) {
   return { words, subBatches: [{ kind: 3, offset: 0, count: 1, stride: 8 }] };
 }
 
-function found(checker: typeof oneLeader, watch: SafetyWatch): string[] {
+function found(checker: typeof sameLog, watch: SafetyWatch): string[] {
   return checker.check({ watch } as CheckedRun).findings.map(({ text }) => text);
 }
 
