@@ -121,7 +121,12 @@ test('a lender who is only a reader does a whole day, and the log names each dec
   ];
   for (const [line] of day) expect(await clerk(line), line).toMatch(/^0 /);
   const decisions = day.flatMap(([, logged = []]) => logged).map((one) => `Bank/${one}`);
-  expect(await logOf('clerk', 'begun')).toEqual(decisions);
+  // A close takes a trial balance, and these are rate-limited. On a fast machine the second close
+  // is therefore refused and retried, and the log rightly has that attempt too.
+  const throttled = await logOf('clerk', 'resource_exhausted');
+  expect(throttled.filter((one) => !one.startsWith('Bank/CloseDay '))).toEqual([]);
+  const attempts = decisions.flatMap((one) => [...throttled.filter((other) => other === one), one]);
+  expect(await logOf('clerk', 'begun')).toEqual(attempts);
   expect(await logOf('clerk', 'ok')).toEqual(decisions);
   expect(await stored(cluster.path('data-1'), 'refusals')).toEqual([]);
   const [drawn] = await Array.fromAsync(client.queryTransfers({ reference: 'R1', notes: true }));
