@@ -178,34 +178,12 @@ export const RuleVersion = {
    */
   comparedReplicas: 26,
   /**
-   * From this version, an export for auditors includes the proofs that link it to an older signed
-   * checkpoint of the audit log. No ledger rule changes.
+   * From this version, notes may be erased in a backup, which older releases then can't read. No
+   * ledger rule changes.
    */
-  linkedBundles: 26,
-  /**
-   * From this version, a ledger can be reserved for the bank service, so that only it may book on
-   * the bank's accounts. No ledger rule changes.
-   */
-  reservedLedgers: 26,
-  /** From this version, an access grant can name a group. No ledger rule changes. */
-  groupGrants: 26,
-  /**
-   * From this version, when independent transfers are sent to a leader as one request, it reports
-   * each result as soon as it is known. No ledger rule changes.
-   */
-  partialResults: 26,
-  /**
-   * From this version, a server tells its peers when even its last reserve of memory for new
-   * accounts is used up. No ledger rule changes.
-   */
-  memoryReserve: 26,
-  /**
-   * From this version, servers record the progress of backups in the cluster's replicated metadata.
-   * No ledger rule changes.
-   */
-  backupProgress: 26,
+  backupErasure: 26,
   /** The newest version that this release can apply. */
-  last: 26,
+  last: 27,
 } as const;
 
 /**

@@ -2,12 +2,10 @@ import { expect, it, onTestFinished, vi } from 'vitest';
 import { KEPT_HISTORY } from '../bank/basics/kept.ts';
 import { EvenkeelClient } from '../client/index.ts';
 import { REMOTE_NOTES } from '../ledger/horizon.ts';
-import { RuleVersion } from '../ledger/layout.ts';
 import { GuardedCluster } from '../server/api/access/testing/cluster.ts';
 import { AuditCalls } from '../server/audit/calls.ts';
 import { AuditExports } from '../server/audit/export/exports.ts';
 import { EvenkeelError } from '../server/core/error.ts';
-import { ClusterVersion } from '../server/core/registry/cluster-version.ts';
 import type { ClusterHorizon } from '../server/core/registry/horizon.ts';
 
 const SETTINGS = { administrators: [], archive: { minimumDays: 0 } };
@@ -63,15 +61,6 @@ it('archives only what a backup job has stored, or an older one has fetched whol
   const begun = [await pieces.next(), await pieces.next()];
   backups.mockResolvedValueOnce({ ...pieces, next: async () => begun.shift() ?? null });
   await backUp();
-  await expect(client.archive(first)).rejects.toThrow(REFUSAL);
-
-  // During an upgrade nothing is recorded, and nothing is refused.
-  const upgrading = vi
-    .spyOn(ClusterVersion.prototype, 'supports')
-    .mockImplementation((version) => version < RuleVersion.backupProgress);
-  await backUp();
-  await client.archive(first, { dryRun: true });
-  upgrading.mockRestore();
   await expect(client.archive(first)).rejects.toThrow(REFUSAL);
 
   // This job gets all of its cut, and dies before it has stored the last file.

@@ -40,7 +40,7 @@ export async function eraseWithBackup(
     await client.topology(),
     await client.whoami(),
   ];
-  if (clusterVersion < RuleVersion.backupProgress) {
+  if (clusterVersion < RuleVersion.backupErasure) {
     const text =
       "--backup: release 0.4.0 can't read a backup with erased notes; upgrade all servers first";
     throw new FailedError(text, { code: 'release_too_old' });

@@ -9,7 +9,6 @@ import { LinkedUnits } from '../testing/linked-units.ts';
 import { statusesOf } from '../testing/three-units.ts';
 import { HEALTHY_LINK } from '../world/network.ts';
 import { Random } from '../world/random.ts';
-import { OLDER_RELEASE } from '../world/releases.ts';
 
 const SEED = Number(process.env.EVENKEEL_SEED ?? 1) >>> 0;
 const { created, exists, accounts_must_be_different: refused } = TransferStatus;
@@ -54,8 +53,7 @@ const gatewayOf = ({ world }: LinkedUnits) => world.host(GATEWAY).server!.gatewa
 const leaderOf = (units: LinkedUnits, unit: number) =>
   units.world.hosts.find(({ server }) => server === units.leaderServer(unit))!.id;
 
-it('coalesces by pairs of units alongside the previous release, and while much is unanswered', () => {
-  expect(gatewayOf(new LinkedUnits(SEED, 2, OLDER_RELEASE)).coalescesByDebitUnit).toBe(false);
+it('coalesces by pairs of units while much is unanswered', () => {
   const units = new LinkedUnits(SEED, 2);
   const gateway = gatewayOf(units);
   while (gateway.load.bytes < GATEWAY_MIXING_BYTES_MAX) {

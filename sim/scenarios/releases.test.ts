@@ -163,29 +163,21 @@ describe('four eyes become strict', () => {
   });
 });
 
-it('reserves no ledger while a server could not apply that', () => {
+it('reserves a ledger beside a server of the previous release', () => {
   const cluster = new Cluster([3]);
   const change = { change: 'reserve', ledgers: [978], undo: false } as const;
   const request = { id: '1', by: 'cert:ann', atMs: 0, change };
-  const ask = () => cluster.world.host(1).server!.changes.changeAccess(request, () => {});
-  expect(ask).toThrow(refused);
-  cluster.restartAs(3, RELEASE);
-  cluster.runFor(2);
-  ask();
+  cluster.world.host(1).server!.changes.changeAccess(request, () => {});
   const all = () => cluster.world.hosts.map(({ server }) => server!.registry.access.reserved);
   cluster.until('the reservation', () => all().every((one) => one?.[0] === 978));
 });
 
-it('grants nothing to a group while a server could not apply that', () => {
+it('grants a role to a group beside a server of the previous release', () => {
   const cluster = new Cluster([3]);
   const limits = { ledgers: [], codes: [], transfersPerSecond: 0, connections: 0 };
   const change = { change: 'grant', name: 'group:tellers', role: 'reader', ...limits } as const;
   const request = { id: '1', by: 'cert:ann', atMs: 0, change };
-  const ask = () => cluster.world.host(1).server!.changes.changeAccess(request, () => {});
-  expect(ask).toThrow(refused);
-  cluster.restartAs(3, RELEASE);
-  cluster.runFor(2);
-  ask();
+  cluster.world.host(1).server!.changes.changeAccess(request, () => {});
   const all = () => cluster.world.hosts.map(({ server }) => server!.registry.access.grants);
   cluster.until('the grant', () => all().every((one) => one[0]?.name === change.name));
 });

@@ -7,7 +7,6 @@ import {
   packTransfers,
   transferOf,
 } from '../../ledger/testing/records.ts';
-import { RELEASE } from '../../server/core/release.ts';
 import type { Server } from '../../server/core/server/server.ts';
 import type { LedgerUnit } from '../../server/core/unit/unit.ts';
 import { World } from '../world/world.ts';
@@ -29,9 +28,8 @@ export class LinkedUnits {
   /** The id of each unit's account, indexed by unit - 1. */
   readonly accounts: readonly number[];
 
-  constructor(seed: number, units: number, release = RELEASE) {
+  constructor(seed: number, units: number) {
     this.world = new World({ seed, units });
-    for (const host of this.world.hosts) host.release = release;
     this.world.start();
     const owners = () => this.world.host(1).server!.registry.slotOwners;
     this.until(() => owners() !== null);

@@ -156,7 +156,7 @@ it.each([
   [{ scope: { kind: 'ledger', ledger: 1 }, from: { epoch: 2 } }, 'VERIFIED'],
   [STATEMENT, 'VERIFIED unbound unbound'],
 ] as const)('a bundle in the form of release 0.4.0 verifies (%#)', async (request, expected) => {
-  expect(await outcome(honest.bundle(request, { older: 2, isUpgrading: true }), { since })).toBe(
+  expect(await outcome(honest.bundle(request, { older: 2, isUnlinked: true }), { since })).toBe(
     expected,
   );
 });

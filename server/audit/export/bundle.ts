@@ -102,7 +102,7 @@ function* partsOf(
   if (fromEpoch > 0) yield entry('epoch-from', fromEpoch);
   if (hasCut) yield entry('epoch-to', toEpoch);
 
-  const continued = [...bound].filter((epoch) => epoch < epochs.size && logs.isUpgrading !== true);
+  const continued = [...bound].filter((epoch) => epoch < epochs.size);
   const lastEpoch = hasCut ? toEpoch : epochs.size;
   const linked = continued.filter((epoch) => needsSeal(scope, fromEpoch, lastEpoch, epoch));
   const units: { unit: number; fromTime: string; toTime: string }[] = [];

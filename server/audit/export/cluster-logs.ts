@@ -15,11 +15,6 @@ export interface ClusterLogs {
    * cluster's.
    */
   readonly isRestored: boolean;
-  /**
-   * Whether some servers may run an older release, which can't supply the proofs that link an
-   * export to an auditor's earlier checkpoint. They are then left out.
-   */
-  readonly isUpgrading?: boolean;
   readonly epochs: AuditStore;
   /** Returns the units that may have the account, ascending, or all units for null. */
   readonly unitsOf: (account: bigint | null) => readonly number[];

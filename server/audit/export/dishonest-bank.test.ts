@@ -188,7 +188,7 @@ class Bank {
   /** Takes an honest bundle, with some files from the history that was shown before, and with rows left out or twice. */
   #content(history: History, older: number, last: number): Files | null {
     const request = this.#request(last);
-    const form = { older, isArchived: this.#chance(10), isUpgrading: this.#chance(15) };
+    const form = { older, isArchived: this.#chance(10), isUnlinked: this.#chance(15) };
     const donor = older > 0 ? this.#shown : this.#random.pick(this.#fork.histories);
     const [own, other] = [history, donor].map((one) => one.bundle(request, form));
     if (!own) return null;

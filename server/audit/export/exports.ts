@@ -1,6 +1,5 @@
 import type { BundleRequest } from '../../../ledger/audit/bundle/request.ts';
 import type { BackupRequest } from '../../../ledger/backup/cut.ts';
-import { RuleVersion } from '../../../ledger/layout.ts';
 import { EvenkeelError } from '../../core/error.ts';
 import { overloaded } from '../../core/gateway/admission.ts';
 import { cutSettingsOf } from './cut-settings.ts';
@@ -85,8 +84,7 @@ export class AuditExports {
    */
   export(request: BundleRequest): ExportChunks {
     this.#options.assertEpochs();
-    const isUpgrading = !this.#options.core.version.supports(RuleVersion.linkedBundles);
-    return this.#begin({ ...this.#own, request, sealed: this.#sealed, isUpgrading });
+    return this.#begin({ ...this.#own, request, sealed: this.#sealed });
   }
 
   /**

@@ -9,7 +9,7 @@ import { toJson } from '../export/unit-requests.ts';
 import { ENTRY_BYTES, ForgedLog, rowsOf, SECRET } from './forger.ts';
 import { MadeUpUnit, madeUpLogs, slotsOf } from './made-up-logs.ts';
 import { filesOf } from './small-bank.ts';
-import type { Files } from './tampering.ts';
+import { type Files, signedAgain } from './tampering.ts';
 
 export const EPOCHS = 4;
 const ACCOUNTS = [
@@ -59,18 +59,18 @@ export class History {
 
   /**
    * Returns the honest audit bundle, or null if this history can't serve the request. With
-   * `isUpgrading` it has the format of release 0.4.0.
+   * `isUnlinked` it has the format of release 0.4.0.
    */
   bundle(
     request: Partial<BundleRequest>,
-    { older = 0, isArchived = false, isUpgrading = false } = {},
+    { older = 0, isArchived = false, isUnlinked = false } = {},
   ): Files | null {
-    const key = toJson([request, older, isArchived, isUpgrading]);
+    const key = toJson([request, older, isArchived, isUnlinked]);
     if (this.#bundles.has(key)) return this.#bundles.get(key)!;
     const logs = isArchived ? this.#archived : this.logs;
     const since = older === 0 ? [] : [this.checkpoint(older)];
     try {
-      this.#bundles.set(key, filesOf({ ...logs, isUpgrading }, { ...request, since }));
+      this.#bundles.set(key, (isUnlinked ? unlinkedFilesOf : filesOf)(logs, { ...request, since }));
     } catch (error) {
       if (!/^(archived|transfer_not_found)$/.test((error as { code: string }).code)) throw error;
       this.#bundles.set(key, null);
@@ -149,4 +149,21 @@ function booksOf(payments: readonly Payment[], rotation: number): MadeUpUnit[] {
     }
     return unit;
   });
+}
+
+/**
+ * Returns a bundle as release 0.4.0 exported it, without the files that link it to the auditor's
+ * earlier checkpoint: the seals of that epoch, and the folders of units outside the scope.
+ */
+function unlinkedFilesOf(logs: ExportedLogs, request: Partial<BundleRequest>): Files {
+  const ask: ExportedLogs['ask'] = (unit, asked) =>
+    logs.ask(unit, 'linked' in asked ? { ...asked, linked: [] } : asked);
+  const files = filesOf({ ...logs, ask }, request);
+  const withoutSince = filesOf(logs, { ...request, since: [] });
+  for (const path of ['bundle.json', 'README.txt']) files.set(path, withoutSince.get(path)!);
+  for (const path of files.keys()) {
+    const folder = /^unit-\d+\//.exec(path)?.[0];
+    if (folder !== undefined && !withoutSince.has(`${folder}checkpoint`)) files.delete(path);
+  }
+  return signedAgain(files, logs);
 }

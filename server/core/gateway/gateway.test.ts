@@ -58,7 +58,6 @@ function setUp() {
     nowMs: () => clock.nowMs,
     random: () => 0,
     randomWords: (count) => new Uint32Array(count),
-    hasPartialResults: () => true,
     wake: () => {},
   });
   return { registry, gateway, open, asked, clock };

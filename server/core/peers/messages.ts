@@ -66,8 +66,7 @@ export interface EnvelopeMessage {
   readonly isMemoryFull?: boolean;
   /**
    * Whether the sender, with its memory for accounts full, has also used up the reserve that lets
-   * existing loans still create accounts. Set only from cluster version RuleVersion.memoryReserve
-   * on.
+   * existing loans still create accounts.
    */
   readonly isReserveSpent?: boolean;
   /** The heartbeats, 4 numbers each: unit, term, commit index and ReadIndex context. */

@@ -1,6 +1,5 @@
 // Factories that build and wire the components of a Server.
 
-import { RuleVersion } from '../../../ledger/layout.ts';
 import type { Machine } from '../../../ledger/machine/machine.ts';
 import type { EntryUnpacker } from '../../../ledger/packed-entry.ts';
 import { slotOf } from '../../../ledger/slot.ts';
@@ -52,7 +51,6 @@ export function openPeers(
   health: Health,
   log: Log,
   replicas: Replicas,
-  supports: (version: number) => boolean,
 ): PeerPort {
   return new PeerPort({
     self: options.self,
@@ -68,8 +66,7 @@ export function openPeers(
       stoodMs: Math.round(health.stallMs),
       ruleVersion: options.release.ruleVersion,
       isMemoryFull: isFull(options, replicas),
-      isReserveSpent:
-        isFull(options, replicas, RESERVE_SHARE) && supports(RuleVersion.memoryReserve),
+      isReserveSpent: isFull(options, replicas, RESERVE_SHARE),
     }),
   });
 }
@@ -236,8 +233,7 @@ export function openUnit(
       onWork: () => rounds.mark(unit),
       sendRaft: (message) => peers.sendRaft(unit, message),
       peers: {
-        answers: (peer) =>
-          Math.min(release.ruleVersion, health.ruleVersionOf(peer)) >= RuleVersion.comparedReplicas,
+        isHeard: (peer) => health.ruleVersionOf(peer) > 0,
         send: (to, message) => env.send(to, message),
       },
     },
@@ -262,7 +258,6 @@ export function openGateway(
     nowMs: () => env.clock.monotonicMs(),
     random: env.random,
     randomWords: env.randomWords,
-    hasPartialResults: () => shared.version.supports(RuleVersion.partialResults),
     wake: () => env.wake(),
   });
 }

@@ -6,11 +6,8 @@ export interface ComparisonOptions {
   readonly unit: number;
   readonly self: ServerId;
   voters(): readonly ServerId[];
-  /**
-   * Whether the peer can be asked for its fingerprint (a running hash of all its results), to
-   * detect divergence. False if it is silent, or its release doesn't support that.
-   */
-  answers(peer: ServerId): boolean;
+  /** Whether the peer was heard lately. A silent peer is not asked for its fingerprint. */
+  isHeard(peer: ServerId): boolean;
   isCorrupt(): boolean;
   send(to: ServerId, message: SnapshotMessage): void;
   /**
@@ -106,7 +103,7 @@ export class ReplicaComparison {
       this.#round = round;
     }
     for (const peer of this.#options.voters()) {
-      if (!round.fingerprints.has(peer) && this.#options.answers(peer))
+      if (!round.fingerprints.has(peer) && this.#options.isHeard(peer))
         this.#send(peer, SnapshotKind.compare, round.index, NONE);
     }
   }

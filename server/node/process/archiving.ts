@@ -1,6 +1,5 @@
 import { once } from 'node:events';
 import { create } from '@bufbuild/protobuf';
-import { RuleVersion } from '../../../ledger/layout.ts';
 import { type ArchiveStatus, ArchiveStatusSchema } from '../../../proto/evenkeel/v1/cluster_pb.ts';
 import { DAY_MS } from '../../../proto/time.ts';
 import { refusal as denial } from '../../api/access/refusals.ts';
@@ -80,7 +79,7 @@ export class Archiving {
    */
   async check(operation: ArchiveOperation, read: ReadAll): Promise<boolean> {
     const { horizon, ignoredFeeds } = operation;
-    const { registry, changes, units, version } = this.#core;
+    const { registry, changes, units } = this.#core;
     if (this.#audit === null)
       throw refused(
         'audit_off',
@@ -103,9 +102,7 @@ export class Archiving {
     ].filter((one) => one !== null);
     if (refusal !== undefined) throw refused(refusal.code, refusal.message);
     await assertSealed(this.#audit, horizon);
-    // Before that cluster version, the backup may have been served by an older server, which
-    // doesn't report its progress.
-    if (version.supports(RuleVersion.backupProgress)) assertBackedUp(registry.feeds, horizon);
+    assertBackedUp(registry.feeds, horizon);
     assertFeedsPassed(registry.feeds, horizon, ignoredFeeds);
     await assertBooksAllow(operation, registry.horizon, read);
     return true;
@@ -142,7 +139,6 @@ export class Archiving {
    * archiving up to then. Rejects with `unavailable` on a timeout.
    */
   async reportBackup(timeMs: number): Promise<void> {
-    if (!this.#core.version.supports(RuleVersion.backupProgress)) return;
     const timeout = AbortSignal.timeout(REPORT_BACKUP_MS);
     // Dating the report by the backup's cut keeps a slow run from moving the recorded progress
     // back.
