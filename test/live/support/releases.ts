@@ -8,8 +8,9 @@ export const RELEASE_0_1 = '6bc5e47';
 export const RELEASE_0_2 = '43f6afc3';
 export const RELEASE_0_3 = '021ce06a';
 export const RELEASE_0_4 = 'dee0da34';
+export const RELEASE_0_5 = '0d900c52';
 /** Servers of this release run beside this checkout's during an upgrade. */
-export const PREVIOUS_RELEASE = RELEASE_0_4;
+export const PREVIOUS_RELEASE = RELEASE_0_5;
 /** Overrides of `startCluster` for servers up to 0.2.0, which have no `consensus.stallMs`. */
 export const SETTINGS_0_2 = { consensus: {} };
 
