@@ -30,6 +30,7 @@ import { block, blockAccount, EvenkeelClient, id, liftOf } from '../client/index
 import { until } from '../live/until.ts';
 import { GuardedCluster } from '../server/api/access/testing/cluster.ts';
 import { StoppedFolder } from '../tools/promote/stopped-folder.ts';
+import { loadDiverged } from '../tools/salvage/fork.ts';
 import { loadOldCluster } from '../tools/salvage/old-cluster.ts';
 import { diskOf } from '../tools/salvage/old-folders.ts';
 import { salvage } from '../tools/salvage/salvage.ts';
@@ -89,13 +90,16 @@ async function startBank(terms: object[] = [TERMS]) {
       });
       bank = await newBank(client, LEDGER, { terms });
     },
-    async salvage(): Promise<SalvageLine[]> {
+    /** With `isDiverged` there is no report, and salvage must find the fork. */
+    async salvage(isDiverged = false): Promise<SalvageLine[]> {
       const folder = StoppedFolder.open(old);
       const unit = { index: 0, lastRowTimestamp: 0n, accounts: 0, logEnd: { index: 0, term: 0 } };
       const pause = () => Promise.resolve();
       try {
         const report = { survivor: 2, resendFrom: 0n, units: [unit, unit] };
-        const former = await loadOldCluster([diskOf(folder)], report, pause);
+        const former = await (isDiverged
+          ? loadDiverged([diskOf(folder)], client, pause)
+          : loadOldCluster([diskOf(folder)], report, pause));
         return await Array.fromAsync(salvage(former, client, true, pause));
       } finally {
         folder.close();
@@ -138,28 +142,31 @@ it('finds nothing missing of orders and names that were sent again', async () =>
   expect(lines.filter(({ state }) => state === 'replaced').length).toBeGreaterThan(10);
 });
 
-it('books no order that was worked out from another state of its loan', async () => {
-  const bank = await startBank();
-  const [changed, same] = [await bank.lend(1_000_00n), await bank.lend(1_000_00n)];
-  const repay = async (loan: Loan, id: bigint) =>
-    bookRepayment(await bank.reload(loan), { id, amount: 100_00n });
-  await bank.lose(async () => {
-    for (const id of [1n, 2n]) await repay(changed, id);
-    for (const id of [3n, 4n]) await repay(same, id);
-  });
-  await repay(changed, 2n);
-  await repay(same, 3n);
-  const lines = await bank.salvage();
-  expect(lines.filter(needsPerson)[0]).toMatchObject({
-    event: { id: 1n },
-    notSent: 'loan_changed',
-  });
-  expect(await changed.balances()).toMatchObject({ principal: 900_00n });
-  expect(await same.balances()).toMatchObject({ principal: 800_00n });
-  await repay(changed, 1n);
-  expect(undone(await bank.salvage())).toEqual([]);
-  expect(await changed.balances()).toMatchObject({ principal: 800_00n });
-});
+it.each([false, true])(
+  'books no order that was worked out from another state of its loan (diverged: %s)',
+  async (isDiverged) => {
+    const bank = await startBank();
+    const [changed, same] = [await bank.lend(1_000_00n), await bank.lend(1_000_00n)];
+    const repay = async (loan: Loan, id: bigint) =>
+      bookRepayment(await bank.reload(loan), { id, amount: 100_00n });
+    await bank.lose(async () => {
+      for (const id of [1n, 2n]) await repay(changed, id);
+      for (const id of [3n, 4n]) await repay(same, id);
+    });
+    await repay(changed, 2n);
+    await repay(same, 3n);
+    const lines = await bank.salvage(isDiverged);
+    expect(lines.filter(needsPerson)[0]).toMatchObject({
+      event: { id: 1n },
+      notSent: 'loan_changed',
+    });
+    expect(await changed.balances()).toMatchObject({ principal: 900_00n });
+    expect(await same.balances()).toMatchObject({ principal: 800_00n });
+    await repay(changed, 1n);
+    expect(undone(await bank.salvage(isDiverged))).toEqual([]);
+    expect(await changed.balances()).toMatchObject({ principal: 800_00n });
+  },
+);
 
 it("leaves lost days to the successor's own close, which charges and collects once", async () => {
   const bank = await startBank();

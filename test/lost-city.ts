@@ -22,6 +22,7 @@ import { runUntil } from '../sim/testing/run-until.ts';
 import { statusesOf } from '../sim/testing/three-units.ts';
 import { foundSuccessor } from '../sim/world/successor.ts';
 import { World } from '../sim/world/world.ts';
+import { loadDiverged } from '../tools/salvage/fork.ts';
 import { loadOldCluster, type PromotionBounds } from '../tools/salvage/old-cluster.ts';
 import { salvage } from '../tools/salvage/salvage.ts';
 import type { SuccessorClient } from '../tools/salvage/successor.ts';
@@ -42,6 +43,8 @@ export class LostCity {
   readonly world: World;
   /** The last salvage has warned of this. */
   warnings: readonly string[] = [];
+  /** Whether salvage also books what is only logged. */
+  sendsLogged = false;
   #server = 1;
   #lastAccount = 1_000_000n;
   #kept: PromotionBounds | null = null;
@@ -99,6 +102,11 @@ export class LostCity {
     this.run(1_000);
   }
 
+  /** From now on salvage has no report, and must find the fork, as for a diverged server. */
+  forgetReport(): void {
+    this.#kept = null;
+  }
+
   /** From now on salvage finds no chain in the logs, as if they were compacted. */
   forgetLogs(): void {
     const units = this.#kept!.units.map((unit) => ({ ...unit, index: Infinity }));
@@ -125,10 +133,20 @@ export class LostCity {
       },
     }));
     const pause = (): Promise<void> => Promise.resolve();
-    const old = await loadOldCluster(disks, this.#kept!, pause);
+    const old = await (this.#kept === null
+      ? loadDiverged(disks, this.#successor, pause)
+      : loadOldCluster(disks, this.#kept, pause));
     this.warnings = old.warnings;
     const lines: SalvageLine[] = [];
-    for await (const line of salvage(old, this.#successor, books, pause)) {
+    for await (const line of salvage(
+      old,
+      this.#successor,
+      books,
+      pause,
+      true,
+      true,
+      this.sendsLogged,
+    )) {
       if (lines.push(line) === linesMax) break;
     }
     return lines;

@@ -109,7 +109,7 @@ class Load {
 }
 
 describe.each(SEEDS)('with seed %i', (seed) => {
-  it.each(['has its logs', 'has compacted its logs'])(
+  it.each(['has its logs', 'has compacted its logs', 'has no report'])(
     'all that a city booked while it was cut off is booked with the same results, if it %s',
     async (logs) => {
       const city = new LostCity(seed, seed % 2 === 0 ? 0.001 : 1);
@@ -121,7 +121,8 @@ describe.each(SEEDS)('with seed %i', (seed) => {
       city.run(1_500);
       const balances = city.balances(load.accounts);
       city.promote();
-      if (logs !== 'has its logs') city.forgetLogs();
+      if (logs === 'has compacted its logs') city.forgetLogs();
+      if (logs === 'has no report') city.forgetReport();
 
       const listed = await city.salvage([1, 2], false);
       expect(listed.filter(({ state }) => state === 'missing').length).toBeGreaterThan(200);
@@ -132,7 +133,9 @@ describe.each(SEEDS)('with seed %i', (seed) => {
       // Chains with the same timestamps may be booked as one, ahead of what came between them.
       const times = listed.flatMap((line) => (line.kind === 'transfer' ? line.timestamp : []));
       const isExact =
-        logs === 'has its logs' || new Set(times).size === times.length || left.length === 0;
+        logs !== 'has compacted its logs' ||
+        new Set(times).size === times.length ||
+        left.length === 0;
       if (isExact) expect(left).toEqual([]);
       if (isExact) expect(city.balances(load.accounts)).toEqual(balances);
       for (const { events, ok } of load.requests) {
@@ -424,4 +427,52 @@ it('says what a disk with only some units, or with unreadable books, leaves open
   expect(
     (await city.salvage([1, 2], true)).filter(({ outcome }) => outcome === 'booked'),
   ).toHaveLength(3);
+});
+
+it('without a report, the list begins near the fork, and has older imports', async () => {
+  const city = new LostCity(SEED);
+  const [ann, bob, late] = [1, 1, 1].map((unit) => city.accountIn(unit)) as [
+    bigint,
+    bigint,
+    bigint,
+  ];
+  city.create([account(ann), account(bob)]);
+  const [old, shared, lost, resent] = [1n, 2n, 3n, 4n].map((id) => payment(id, ann, bob, 1n));
+  city.book([old!]);
+  const timestamp = city.find([old!])[0]!.timestamp + 1n;
+  city.run(61_000);
+  city.book([shared!]);
+  city.cutOff();
+  city.create([{ ...account(late, AccountFlag.imported), timestamp }]);
+  city.book([lost!]);
+  city.run(61_000);
+  city.book([resent!]);
+  city.promote();
+  city.forgetReport();
+  city.book([resent!]);
+
+  const lines = await city.salvage([1, 2], false);
+  const states = [ann, late, 1n, 2n, 3n, 4n].map((id) => lineOf(lines, id)?.state);
+  expect(states).toEqual([undefined, 'missing', undefined, 'present', 'missing', 'present']);
+  expect(city.warnings).toEqual([]);
+});
+
+it("what lies beyond one disk's commit index is listed, and booked only on request", async () => {
+  const city = new LostCity(SEED);
+  const [ann, bob, eve] = [city.accountIn(1), city.accountIn(1), city.accountIn(2)];
+  city.create([account(ann), account(bob)]);
+  city.cutOff();
+  const [opened, paid] = [account(eve), payment(1n, ann, bob, 1n)];
+  let answers = 0;
+  for (const event of [opened, paid]) city.send(1, [event], () => (answers += 1));
+  city.until(() => answers === 2);
+  city.promote();
+  city.forgetReport();
+
+  const left = (await city.salvage([2], true)).filter(needsPerson);
+  expect(left.map(({ notSent }) => notSent)).toEqual(['only_logged', 'only_logged']);
+  city.sendsLogged = true;
+  const lines = await city.salvage([2], true);
+  for (const id of [eve, 1n])
+    expect(lineOf(lines, id)).toMatchObject({ committed: false, outcome: 'booked' });
 });

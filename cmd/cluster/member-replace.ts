@@ -24,6 +24,7 @@ interface Flags extends ChangeFlags {
   readonly config: string;
   readonly start?: string;
   readonly dataDeleted?: true;
+  readonly keepData?: true;
 }
 
 export function register(member: Command): void {
@@ -41,7 +42,8 @@ export function register(member: Command): void {
       .option(
         '--data-deleted',
         'confirm that you have deleted the data folder, if it is on another machine',
-      ),
+      )
+      .option('--keep-data', "move the server's data into a subfolder, for 'evenkeel salvage'"),
     'the new server has all its replicas',
     MOVE_TIMEOUT_SECONDS,
   ).action(run);
@@ -100,6 +102,7 @@ async function replace(
       file: flags.config,
       config,
       folder: flags.dataDeleted ? null : config.dataDir,
+      keepsData: flags.keepData === true,
       probe: async (address) => topologiesOf([await queryServer(address, flags)])[0] ?? null,
     });
     progress.done();

@@ -186,11 +186,12 @@ export const DATA_HELP: Readonly<Record<string, HelpText>> = {
     'promote --config /etc/evenkeel/config.json --when-alone 30s',
   ],
   salvage: [
-    'find and book what a promotion has lost',
-    'Read the data folders of lost servers, and list each account and transfer from a minute before the cut on as present, missing, different or replaced in the promoted cluster.',
+    'find and book what a promotion or a rollback has lost',
+    'Read the data folders of lost servers, and list each account and transfer from a minute before the cut on as present, missing, different or replaced in the promoted cluster. Without --report, do the same for a server whose history has diverged from the running cluster.',
     'salvage /mnt/hz1/data /mnt/hz2/data --report report.json',
     'salvage /mnt/hz1/data /mnt/hz2/data --report report.json --book',
     'salvage /mnt/hz1/data --report report.json --bundle lost --secret audit-secret.txt',
+    'salvage /var/lib/evenkeel/former-server-3-Xk2p9Q --book',
   ],
   'verify-books': [
     'check books on disk',

@@ -7,6 +7,7 @@ import { readJsonFile } from '../../server/system/text/text-file.ts';
 import { writeBundle } from '../../tools/audit-reports/bundle/write-bundle.ts';
 import type { PromotionReport } from '../../tools/promote/report.ts';
 import type { StoppedFolder } from '../../tools/promote/stopped-folder.ts';
+import { loadDiverged } from '../../tools/salvage/fork.ts';
 import { LostBundle } from '../../tools/salvage/lost-bundle.ts';
 import { loadOldCluster, type ProgressYield } from '../../tools/salvage/old-cluster.ts';
 import {
@@ -30,10 +31,13 @@ import { asList } from '../options/list.ts';
 /** Default `--wait`. A long batch run tolerates a longer outage than an interactive command. */
 const WAIT_SECONDS = 60;
 const FORMER_SECRET = 'audit-secret.txt';
+const NOTHING_LOST = 'nothing is lost: the cluster has all that these folders have';
 
 const HELP = `
 Name the folders of all old servers that you have, in one command: one disk alone can't show that the last transfers
 were committed. No folder is changed. After any interruption, run the same command again.
+
+Without --report, name only the folders of diverged servers of the running cluster.
 
 Exit codes:
   0  the list or the export is complete; with --book, nothing is left for a person to decide
@@ -41,8 +45,9 @@ Exit codes:
   2  an option is wrong; nothing was done`;
 
 interface Flags extends ConnectionFlags {
-  readonly report: string;
+  readonly report?: string;
   readonly book?: true;
+  readonly includeLogged?: true;
   readonly bundle?: string;
   readonly secret?: string;
   readonly since: readonly string[];
@@ -50,13 +55,15 @@ interface Flags extends ConnectionFlags {
 
 /**
  * Adds `salvage`, which searches the disks of lost servers for accounts and transfers that a
- * disaster promotion has dropped, and can book them in the successor cluster.
+ * disaster promotion has dropped, and can book them in the successor cluster. Without a promotion's
+ * report, it does the same for a server whose history has diverged from its own cluster's.
  */
 export function register(program: Command): void {
   withConnection(
     asList(program.command('salvage <folders...>'))
-      .requiredOption('--report <file>', "the report of 'evenkeel promote'")
+      .option('--report <file>', "the report of 'evenkeel promote'; omit it for a diverged server")
       .option('--book', 'book what is missing and was committed, with the same ids')
+      .option('--include-logged', 'without --report: also book what is only logged')
       .addOption(
         new Option(
           '--bundle <folder>',
@@ -82,9 +89,11 @@ async function run(paths: readonly string[], flags: Flags): Promise<void> {
   if (flags.bundle === undefined && (flags.secret !== undefined || flags.since.length > 0)) {
     throw new MisuseError('--secret and --since need --bundle');
   }
-  const report = readUnchangedReport(flags.report);
   // Plain progress lines, because a redrawn line would garble the list on the same terminal.
   const progress = new ProgressLine({ plain: true });
+  if (flags.report === undefined) return salvageDiverged(paths, flags, progress);
+  if (flags.includeLogged) throw new MisuseError('--include-logged is not allowed with --report');
+  const report = readUnchangedReport(flags.report);
   await withOldFolders(paths, report, (folders) =>
     flags.bundle === undefined
       ? withClient(flags, (client) => list(folders, report, client, flags, progress))
@@ -92,15 +101,30 @@ async function run(paths: readonly string[], flags: Flags): Promise<void> {
   );
 }
 
+/** Compares the folders of diverged servers with the running cluster, which has the same id. */
+async function salvageDiverged(
+  paths: readonly string[],
+  flags: Flags,
+  progress: ProgressLine,
+): Promise<void> {
+  if (flags.bundle !== undefined) throw new MisuseError('--bundle needs --report');
+  await withClient(flags, async (client) => {
+    const { clusterId } = await client.topology();
+    await withOldFolders(paths, { formerClusterId: clusterId, clusterId }, (folders) =>
+      list(folders, null, client, flags, progress),
+    );
+  });
+}
+
 async function list(
   folders: readonly StoppedFolder[],
-  report: PromotionReport,
+  report: PromotionReport | null,
   client: EvenkeelClient,
-  { book, json }: Flags,
+  { book, includeLogged, json }: Flags,
   progress: ProgressLine,
 ): Promise<void> {
   const books = book === true;
-  await assertSuccessor(client, report);
+  if (report !== null) await assertSuccessor(client, report);
   const { complies, overdraws } = await assertRoles(
     client,
     books ? ['reader', 'writer'] : ['reader'],
@@ -110,22 +134,27 @@ async function list(
     return nextIteration();
   };
   progress.step(`reading ${folders.map(({ path }) => path).join(', ')}`);
-  const old = await loadOldCluster(folders.map(diskOf), boundsOf(report), pause);
+  const disks = folders.map(diskOf);
+  const old = await (report === null
+    ? loadDiverged(disks, client, pause)
+    : loadOldCluster(disks, boundsOf(report), pause));
   const { warnings, ledgers } = old;
   for (const warning of warnings) progress.note(`warning: ${warning}`);
   const tally = new SalvageTally();
   // Preset failure, because a closed pipe ends the run before everything is booked.
   if (books || warnings.length > 0) process.exitCode = EXIT_FAILED;
   await printing(async (closed) => {
-    for await (const line of salvage(old, client, books, pause, complies, overdraws)) {
+    const lines = salvage(old, client, books, pause, complies, overdraws, includeLogged);
+    for await (const line of lines) {
       tally.add(line);
       progress.update(`compared so far: ${tally.text.split('\n', 1)[0]}`);
       await printLine(json ? toJson(lineFields(line)) : lineText(line, ledgers), closed);
     }
     const ok = warnings.length === 0 && (!books || tally.counts.toCheck === 0);
     const summary = { kind: 'summary', ok, ...tally.counts, warnings };
-    const text = [tally.text, ...warnings.map((warning) => `warning: ${warning}`)].join('\n');
-    await printLine(json ? toJson(summary) : text, closed);
+    const text = [tally.text, ...warnings.map((warning) => `warning: ${warning}`)];
+    if (report === null && ok && tally.isAllPresent) text.push(NOTHING_LOST);
+    await printLine(json ? toJson(summary) : text.join('\n'), closed);
     process.exitCode = ok ? 0 : EXIT_FAILED;
   });
 }
@@ -185,7 +214,7 @@ async function exportLost(
   flags: Flags,
   progress: ProgressLine,
 ): Promise<void> {
-  const secretFile = flags.secret ?? formerSecretOf(flags.report);
+  const secretFile = flags.secret ?? formerSecretOf(flags.report!);
   const paths = folders.map(({ path }) => path);
   const lost = new LostBundle(
     paths,

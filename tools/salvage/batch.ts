@@ -36,6 +36,8 @@ export interface EventOps<T extends LostEvent> {
    * to them may be booked.
    */
   readonly taken: Set<bigint>;
+  /** Whether to also send chains that the disks show as logged, but not as committed. */
+  readonly sendsLogged: boolean;
 }
 
 /**
@@ -97,7 +99,9 @@ export class SalvageBatch<T extends LostEvent> {
   admit(chain: LostChain<T>): boolean {
     const missing = this.missing(chain);
     if (missing.length === 0) return false;
-    const notSent = obstacleOf(chain, missing) ?? this.#ops.needs({ ...chain, members: missing });
+    const notSent =
+      obstacleOf(chain, missing, this.#ops.sendsLogged) ??
+      this.#ops.needs({ ...chain, members: missing });
     if (notSent !== undefined) this.mark(missing, { notSent });
     return notSent === undefined;
   }
@@ -141,9 +145,10 @@ export class SalvageBatch<T extends LostEvent> {
 function obstacleOf<T extends LostEvent>(
   chain: LostChain<T>,
   missing: ChainMember<T>[],
+  sendsLogged: boolean,
 ): SkipReason | undefined {
   if (chain.hasExpired === true) return 'expired';
-  if (!chain.isCommitted) return 'only_logged';
+  if (!chain.isCommitted && !sendsLogged) return 'only_logged';
   if (!chain.isWhole) return 'chain_incomplete';
   const others = [...new Set(chain.members).difference(new Set(missing))];
   // This may be several chains that the old disks can't distinguish, of which clients have resent

@@ -10,6 +10,7 @@ import {
   type Membership,
   type ServerId,
 } from '../../consensus/types.ts';
+import type { Machine } from '../../ledger/machine/machine.ts';
 import { brokenChannels } from '../../ledger/promotion/broken-channels.ts';
 import type { Books } from '../../server/core/books/books.ts';
 import { EvenkeelError } from '../../server/core/error.ts';
@@ -99,11 +100,12 @@ export interface OldCluster {
 
 /**
  * Reconstructs the lost cluster's state by replaying the logs on its old disks in memory. Throws
- * `nothing_to_salvage` if no unit can be read.
+ * `nothing_to_salvage` if no unit can be read. `kept` is null if there was no promotion, and the
+ * units' bounds then include their whole history.
  */
 export async function loadOldCluster(
   disks: readonly OldDisk[],
-  kept: PromotionBounds,
+  kept: PromotionBounds | null,
   pause: ProgressYield,
 ): Promise<OldCluster> {
   const { state: registry } = disks
@@ -116,11 +118,12 @@ export async function loadOldCluster(
   });
   const units: OldUnit[] = [];
   const missing: number[] = [];
-  for (let unit = 1; unit <= kept.units.length; unit += 1) {
+  const unitCount = kept?.units.length ?? registry.topology?.units ?? 0;
+  for (let unit = 1; unit <= unitCount; unit += 1) {
     const found = await loadUnit(unit, disks, kept, registry, warnings, pause);
     if (found === null) missing.push(unit);
     else units.push(found);
-    if ((found?.machine.horizon?.row ?? 0n) > kept.units[unit - 1]!.lastRowTimestamp)
+    if (kept && (found?.machine.horizon?.row ?? 0n) > kept.units[unit - 1]!.lastRowTimestamp)
       warnings.push(`unit ${unit} has archived transfers after the cut, which only its backup has`);
   }
   if (units.length === 0) {
@@ -128,9 +131,10 @@ export async function loadOldCluster(
     throw new EvenkeelError('nothing_to_salvage', text);
   }
   if (missing.length > 0) warnings.push(`no folder has units ${missing.join(', ')}`);
-  const read = new Set([kept.survivor, ...disks.map(({ server }) => server)]);
+  const read = new Set([kept?.survivor, ...disks.map(({ server }) => server)]);
   const unread = (registry.topology?.servers ?? []).filter(({ id }) => !read.has(id));
-  if (unread.length > 0) {
+  // Without a promotion, the other servers are the running cluster, and have nothing to add.
+  if (kept !== null && unread.length > 0) {
     const ids = unread.map(({ id }) => id).join(', ');
     warnings.push(
       `acknowledged transfers may be absent here, or show as only logged: name the folders of the other old servers (${ids}) in the same command`,
@@ -149,7 +153,7 @@ export async function loadOldCluster(
 async function loadUnit(
   unit: number,
   disks: readonly OldDisk[],
-  kept: PromotionBounds,
+  kept: PromotionBounds | null,
   registry: RegistryState,
   warnings: string[],
   pause: ProgressYield,
@@ -177,7 +181,7 @@ async function loadUnit(
 async function applyLog(
   stopped: StoppedUnit,
   commit: number,
-  kept: PromotionBounds,
+  kept: PromotionBounds | null,
   pause: ProgressYield,
 ): Promise<OldUnit> {
   const { unit, machine, books, log } = stopped;
@@ -191,16 +195,29 @@ async function applyLog(
   await applyThrough(commit);
   const [committedRow, committedAccounts] = [machine.lastRowTimestamp, machine.accountCount];
   await applyThrough(Infinity);
-  const from = kept.resendFrom > MARGIN_NS ? kept.resendFrom - MARGIN_NS : 0n;
+  const cut = kept?.units[unit - 1];
+  const start = startOfReading(machine, kept?.resendFrom ?? 0n, cut);
+  const bounds = { keptIndex: cut?.index ?? 0, ...start, committedRow, committedAccounts };
+  return { unit, machine, books, log, ...bounds };
+}
+
+/**
+ * Returns the first transfer and account that salvage reads in a unit whose writes may be lost from
+ * the time `lostFrom` (ns) on. `cut` is what a promotion has kept of the unit.
+ */
+export function startOfReading(
+  machine: Machine,
+  lostFrom: bigint,
+  cut?: PromotionBounds['units'][number],
+): Pick<OldUnit, 'fromRow' | 'fromAccount'> {
+  const from = lostFrom > MARGIN_NS ? lostFrom - MARGIN_NS : 0n;
   // Imports have timestamps in the past, so the time alone would miss them.
-  const { index: keptIndex, lastRowTimestamp, accounts } = kept.units[unit - 1]!;
-  const first = lastRowTimestamp < from ? lastRowTimestamp + 1n : from;
+  const first = cut && cut.lastRowTimestamp < from ? cut.lastRowTimestamp + 1n : from;
   // Archived rows are in the backup, and may have been deleted here.
   const archived = machine.horizon?.row ?? -1n;
   const fromRow = first > archived ? first : archived + 1n;
-  const fromAccount = Math.min(accounts, machine.firstAccountFrom(from));
-  const bounds = { keptIndex, fromRow, fromAccount, committedRow, committedAccounts };
-  return { unit, machine, books, log, ...bounds };
+  const fromAccount = Math.min(cut?.accounts ?? Infinity, machine.firstAccountFrom(from));
+  return { fromRow, fromAccount };
 }
 
 /**
@@ -212,19 +229,21 @@ async function applyLog(
 function commitOf(
   { unit, log, commit, memberships }: StoppedUnit,
   logs: ReadonlyMap<ServerId, UnitLog>,
-  kept: PromotionBounds,
+  kept: PromotionBounds | null,
   { siteOf, topology }: RegistryState,
 ): number {
   const shared = new Map([...logs].map(([server, other]) => [server, sharedThrough(log, other)]));
   const recorded = [...logs].map(([id, other]) =>
     Math.min(other.hardState().commit, shared.get(id)!),
   );
-  const { index, term } = kept.units[unit - 1]!.logEnd;
-  // The entries of one term come from one leader, so of two logs that reach it, one is a prefix of
-  // the other.
-  const common = Math.min(index, log.lastIndex());
-  if (common >= log.firstIndex() - 1 && log.term(common) === term)
-    shared.set(kept.survivor, common);
+  if (kept !== null) {
+    const { index, term } = kept.units[unit - 1]!.logEnd;
+    // The entries of one term come from one leader, so of two logs that reach it, one is a prefix
+    // of the other.
+    const common = Math.min(index, log.lastIndex());
+    if (common >= log.firstIndex() - 1 && log.term(common) === term)
+      shared.set(kept.survivor, common);
+  }
 
   const holds = (id: ServerId): number => shared.get(id) ?? 0;
   const reachedBy = (logged: Membership): number => {

@@ -51,11 +51,15 @@ export function boundsOf({ server, resendFrom, units }: PromotionReport): Promot
 /**
  * Opens the data folders of the lost cluster's servers read-only, and runs `work` on them. No
  * server can start on them meanwhile. Throws `other_cluster`, and the errors of
- * `StoppedFolder.open`.
+ * `StoppedFolder.open`. The folders must be of `formerClusterId`. For diverged servers, that is the
+ * running cluster's own id.
  */
 export async function withOldFolders<T>(
   named: readonly string[],
-  { formerClusterId, clusterId: successorId }: PromotionReport,
+  {
+    formerClusterId,
+    clusterId: successorId,
+  }: Pick<PromotionReport, 'formerClusterId' | 'clusterId'>,
   work: (folders: readonly StoppedFolder[]) => Promise<T>,
 ): Promise<T> {
   // The folders of `evenkeel up` have a server's data one level down.
@@ -69,7 +73,8 @@ export async function withOldFolders<T>(
     const { clusterId, server } = identityIn(path);
     if (clusterId !== formerClusterId) {
       const whose = clusterId === successorId ? 'the successor' : `cluster ${clusterId}`;
-      const text = `other_cluster: ${path} belongs to ${whose}; name the data folder of a lost server of cluster ${formerClusterId}`;
+      const hint = formerClusterId === successorId ? ', or give the --report of its promotion' : '';
+      const text = `other_cluster: ${path} belongs to ${whose}; name the data folder of a lost server of cluster ${formerClusterId}${hint}`;
       throw new EvenkeelError('other_cluster', text);
     }
     if (servers.has(server)) throw new MisuseError(`two folders are those of server ${server}`);

@@ -301,6 +301,7 @@ function memberOf(parts: readonly TransferPart[]): ChainMember<LostTransfer> {
   return { event, timestamp, ...(isKnown && { amount }) };
 }
 
-function isLocal(row: Uint32Array): boolean {
+/** Whether a row is a transfer that one unit has booked alone, outside any cross-unit chain. */
+export function isLocal(row: Uint32Array): boolean {
   return rowKindOf(row) === RowKind.both && !isChained(row);
 }

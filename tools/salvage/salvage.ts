@@ -30,7 +30,8 @@ const EVENTS_AT_ONCE = 1_000;
  * yields report lines. With `book` it resends what is missing and was committed, one request at a
  * time.
  * Account freezes, their lifts and erasures are sent only with `mayBlock` (the role `compliance`),
- * and overdrawing transfers only with `mayOverdraw`.
+ * and overdrawing transfers only with `mayOverdraw`. With `sendsLogged`, accounts and transfers
+ * need not be known to be committed.
  */
 export async function* salvage(
   old: OldCluster,
@@ -39,10 +40,11 @@ export async function* salvage(
   pause: ProgressYield,
   mayBlock = true,
   mayOverdraw = true,
+  sendsLogged = false,
 ): AsyncGenerator<SalvageLine> {
   const usable = new Set<number>();
   yield* salvageLedgers(old.ledgers, successor, book, usable);
-  const accounts = accountOps(successor, usable);
+  const accounts = accountOps(successor, usable, sendsLogged);
   for await (const chains of requestsOf(
     oldAccounts(old, (ids) => lookUpAll(accounts, ids), pause),
   )) {
@@ -63,6 +65,7 @@ export async function* salvage(
     book,
     mayBlock,
     mayOverdraw,
+    sendsLogged,
   });
   for await (const chains of requestsOf(oldTransfers(old, notes, pause))) {
     const verdicts = await transfers.settle(chains);
@@ -120,6 +123,7 @@ async function* salvageLedgers(
 function accountOps(
   successor: SuccessorClient,
   ledgers: ReadonlySet<number>,
+  sendsLogged: boolean,
 ): EventOps<LostAccount> {
   // Ignore the flags that transfers change later: closed and blocked.
   const opened = (one: LostAccount): LostAccount => ({
@@ -137,6 +141,7 @@ function accountOps(
       members.every(({ event }) => ledgers.has(event.ledger)) ? undefined : 'needs_ledger',
     send: (events) => successor.createAccounts(events),
     taken: new Set(),
+    sendsLogged,
   };
 }
 

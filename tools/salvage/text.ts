@@ -32,6 +32,10 @@ export class SalvageTally {
       counts.toBook += 1;
   }
 
+  get isAllPresent(): boolean {
+    return this.counts.missing + this.counts.different + this.counts.replaced === 0;
+  }
+
   get text(): string {
     const { present, missing, different, replaced, booked, toBook, toCheck } = this.counts;
     return [

@@ -13,6 +13,7 @@ interface Options {
   readonly book: boolean;
   readonly mayBlock: boolean;
   readonly mayOverdraw: boolean;
+  readonly sendsLogged: boolean;
 }
 
 const TRANSFER_FIELDS = ['debitAccountId', 'creditAccountId', 'pendingId', 'timeout'] as const;
@@ -131,7 +132,7 @@ function ofDifferentLoans(chains: readonly Lost[]): readonly Lost[] {
 function transferOps(
   successor: SuccessorClient,
   takenAccounts: ReadonlySet<bigint>,
-  { book, mayBlock, mayOverdraw }: Options,
+  { book, mayBlock, mayOverdraw, sendsLogged }: Options,
 ): EventOps<LostTransfer> {
   const taken = new Set<bigint>();
   const { noted, linked } = TransferFlag;
@@ -167,5 +168,6 @@ function transferOps(
     },
     send: (events) => successor.createTransfers(events),
     taken,
+    sendsLogged,
   };
 }

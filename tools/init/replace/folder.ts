@@ -28,36 +28,52 @@ const LOCK_PAUSE_MS = 100;
 /**
  * Throws `data_folder_missing`, `data_folder_locked` or `data_present` unless the data folder is
  * blank, as on a new disk. A server may have been started on it, as long as it received no log
- * entry.
+ * entry. With `keepsData`, it may hold a stopped server's data.
  */
-export async function assertBlank(folder: string): Promise<void> {
-  await whileBlank(folder, () => {});
+export async function assertBlank(folder: string, keepsData: boolean): Promise<void> {
+  await whileBlank(folder, keepsData, () => {});
 }
 
 /**
  * Prepares a replacement disk's data folder for a new server id. If a server has already been
  * started on it, its files are moved into a subfolder; nothing is deleted. Throws if the folder is
- * missing, locked or contains log entries.
+ * missing, locked or, without `keepsData`, contains log entries.
  */
-export async function setAside(folder: string): Promise<void> {
-  await whileBlank(folder, ({ server }) => {
-    const aside = mkdtempSync(join(folder, `${FORMER_PREFIX}${server}-`));
+export async function setAside(folder: string, keepsData: boolean): Promise<void> {
+  await whileBlank(folder, keepsData, ({ server }) => {
+    const aside = asideFolder(folder, server);
     const move = (name: string) => renameSync(join(folder, name), join(aside, name));
     const names = readdirSync(folder).filter(needsIdentity);
     for (const name of names) if (name !== IDENTITY_FILE) move(name);
     // Move the identity file last: until then no new server accepts the folder, and a rerun can
     // continue.
-    syncPath(folder);
+    for (const path of [aside, folder]) syncPath(path);
     move(IDENTITY_FILE);
-    syncPath(folder);
+    for (const path of [aside, folder]) syncPath(path);
   });
 }
 
 /**
- * Throws unless the data folder has no log entries. If a server has been started on it, calls `use`
+ * Returns the subfolder for a replaced server's files. It is the subfolder that an interrupted run
+ * has begun to fill, if there is one, because `salvage` needs the log and the books together.
+ */
+function asideFolder(folder: string, server: number): string {
+  const prefix = `${FORMER_PREFIX}${server}-`;
+  const begun = readdirSync(folder).find(
+    (name) => name.startsWith(prefix) && !existsSync(join(folder, name, IDENTITY_FILE)),
+  );
+  return begun === undefined ? mkdtempSync(join(folder, prefix)) : join(folder, begun);
+}
+
+/**
+ * Throws if the data folder has log entries, unless `keepsData`. If a server has been started on it, calls `use`
  * with that server's identity while holding the folder's lock.
  */
-async function whileBlank(folder: string, use: (identity: LogIdentity) => void): Promise<void> {
+async function whileBlank(
+  folder: string,
+  keepsData: boolean,
+  use: (identity: LogIdentity) => void,
+): Promise<void> {
   if (!existsSync(folder)) {
     const text = `data_folder_missing: there is no ${folder}; run this on the server's machine, once the new disk is mounted there`;
     throw new EvenkeelError('data_folder_missing', text);
@@ -70,7 +86,7 @@ async function whileBlank(folder: string, use: (identity: LogIdentity) => void):
   }
   const held = await lock(folder, identity);
   try {
-    assertNoEntries(folder, identity);
+    if (!keepsData) assertNoEntries(folder, identity);
     use(identity);
   } finally {
     held.release();
@@ -127,6 +143,6 @@ function logHasEntries(folder: string, identity: LogIdentity): boolean {
 }
 
 function dataPresent(what: string, cause?: unknown): EvenkeelError {
-  const text = `data_present: ${what}; start the server if its disk is good, and else move all of the folder's content elsewhere first`;
+  const text = `data_present: ${what}; start the server if its disk is good, give --keep-data if its history has diverged, and else move all of the folder's content elsewhere first`;
   return new EvenkeelError('data_present', text, { cause });
 }

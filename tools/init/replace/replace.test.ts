@@ -4,6 +4,7 @@ import {
   mkdtempSync,
   readdirSync,
   readFileSync,
+  renameSync,
   rmSync,
   statSync,
   writeFileSync,
@@ -132,6 +133,22 @@ test('files left by a refused start are set aside, and the new server takes the 
   await run(folder, 4, true);
   expect(await replace()).toBe(4);
   expect(identityOf(folder)?.server).toBe(4);
+});
+
+test('kept data ends up in one subfolder, also after an interrupted move', async () => {
+  const { folder, replace } = world();
+  await run(folder, 3, true);
+  mkdirSync(join(folder, 'books'));
+  const aside = mkdtempSync(join(folder, 'former-server-3-'));
+  renameSync(join(folder, 'books'), join(aside, 'books'));
+  expect(await replace(3, { keepsData: true })).toBe(4);
+  expect(readdirSync(aside).sort()).toEqual([
+    'books',
+    'identity-copy.json',
+    'identity.json',
+    'log',
+  ]);
+  expect(identityOf(folder)).toBeNull();
 });
 
 test('nothing changes for a server that has data or answers, or with a wrong id', async () => {

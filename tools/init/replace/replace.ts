@@ -25,6 +25,8 @@ export interface ReplaceOptions extends ChangeContext {
    * is lost.
    */
   readonly folder: string | null;
+  /** Whether the folder may hold the old server's data, which is then moved into a subfolder. */
+  readonly keepsData?: boolean;
   /** Returns the topology reported by the server at `address`, or null if none answers. */
   readonly probe: (address: string) => Promise<Topology | null>;
 }
@@ -34,7 +36,7 @@ export interface ReplaceOptions extends ChangeContext {
  * the server may be started. Idempotent.
  */
 export async function replaceServer(options: ReplaceOptions): Promise<number> {
-  const { client, formerId, file, config, folder, progress } = options;
+  const { client, formerId, file, config, folder, keepsData = false, progress } = options;
   const self = config.servers.find(({ id }) => id === config.server)!;
   const before = await client.topology();
   const holderId = checkedHolder(options, before, self.peerAddress);
@@ -49,7 +51,7 @@ export async function replaceServer(options: ReplaceOptions): Promise<number> {
       `server_answers: server ${answer.serverId} runs at ${self.address}, and has its data; only a server that has lost its disk is replaced in this way`,
     );
   }
-  if (folder !== null) await assertBlank(folder);
+  if (folder !== null) await assertBlank(folder, keepsData);
   if (hasSuccessor && hasVoted(before, holderId)) {
     throw new FailedError(
       `disk_replaced: server ${holderId} has replaced server ${formerId}, and has had data since; if that is lost too, run 'evenkeel member replace ${holderId}'`,
@@ -62,7 +64,8 @@ export async function replaceServer(options: ReplaceOptions): Promise<number> {
   progress.step(`preparing ${file} for server ${id}`);
   if (!isConfigured) rewriteConfig(file, config, id, await client.topology());
   // A process supervisor may have started the new server already.
-  if (folder !== null && (identityOf(folder)?.server ?? id) !== id) await setAside(folder);
+  if (folder !== null && (identityOf(folder)?.server ?? id) !== id)
+    await setAside(folder, keepsData);
   return id;
 }
 
