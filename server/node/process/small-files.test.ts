@@ -1,6 +1,6 @@
 import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { beforeEach, expect, it } from 'vitest';
+import { beforeEach, describe, expect, it } from 'vitest';
 import { firstFile, newFolder, openLog, record } from '../../api/access-log/testing/logs.ts';
 import { assertNoStopRequest, requestStop } from '../../arbiter/stop-request.ts';
 import { CLUSTER_VERSION_MIN } from '../../core/release.ts';
@@ -70,6 +70,53 @@ it.each(IDENTITIES)('a stale %s takes back neither a notice nor a promotion', (n
   mkdirSync(formerFolderOf(folder, OWN.clusterId));
   write(name, older);
   expect(clusterIdOf(folder)).toBe('cd'.repeat(16));
+});
+
+describe('a deleted identity.json', () => {
+  const deleteIdentity = () => rmSync(join(folder, 'identity.json'));
+  beforeEach(() => {
+    mkdirSync(join(folder, 'log'));
+    write('log/votes', '');
+  });
+
+  it('is read from its copy, and written again by the next start', () => {
+    const [{ disk }, whole] = [start(), read('identity.json')];
+    deleteIdentity();
+    expect(clusterIdOf(folder)).toBe(OWN.clusterId);
+    expect(() => openDataFolder(folder, { ...OWN, server: 2 }, [])).toThrow('belongs to');
+    expect(start()).toMatchObject({ disk, wasIdentityCorrupt: true });
+    expect(read('identity.json')).toEqual(whole);
+  });
+
+  it.each(['log', 'log/votes'])('is not restored if %s was removed with it', (name) => {
+    deleteIdentity();
+    rmSync(join(folder, name), { recursive: true });
+    expect(start).toThrow(/^data_folder_foreign: .* but no identity.json/);
+  });
+
+  it('takes back no notice', () => {
+    markSuperseded(start(), 'by another');
+    deleteIdentity();
+    expect(noticeIn(folder)).toBe('by another');
+  });
+
+  it('is not restored if the notice has not reached the copy', () => {
+    const held = start();
+    mkdirSync(join(folder, 'identity-copy.json.tmp'));
+    expect(() => markSuperseded(held, 'by another')).toThrow('EISDIR');
+    deleteIdentity();
+    expect(start).toThrow('data_folder_foreign');
+  });
+
+  it('takes back no promotion', () => {
+    const [held, older] = [start(), read('identity-copy.json')];
+    mkdirSync(formerFolderOf(folder, OWN.clusterId));
+    reassignFolder(held, 'cd'.repeat(16));
+    deleteIdentity();
+    expect(clusterIdOf(folder)).toBe('cd'.repeat(16));
+    write('identity-copy.json', older);
+    expect(start).toThrow('data_folder_foreign');
+  });
 });
 
 it('a folder is refused if both files of its identity are corrupt', () => {

@@ -1,5 +1,5 @@
 import { randomBytes } from 'node:crypto';
-import { existsSync, mkdirSync, readdirSync, readFileSync, statfsSync } from 'node:fs';
+import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, statfsSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { crc32 } from 'node:zlib';
@@ -96,7 +96,7 @@ export function clusterIdOf(folder: string): string | null {
 /** Reads a data folder's identity without locking it. Returns null if the folder is new. */
 export function identityOf(folder: string): LogIdentity | null {
   const path = resolve(folder);
-  return existsSync(join(path, IDENTITY_FILE)) ? readIdentity(path) : null;
+  return hasIdentity(path) ? readIdentity(path) : null;
 }
 
 /**
@@ -105,11 +105,15 @@ export function identityOf(folder: string): LogIdentity | null {
  */
 export function noticeIn(folder: string): string | null {
   const path = resolve(folder);
-  return existsSync(join(path, IDENTITY_FILE)) ? (readIdentity(path).superseded ?? null) : null;
+  return hasIdentity(path) ? (readIdentity(path).superseded ?? null) : null;
 }
 
 export function markSuperseded({ path }: DataFolder, notice: string): void {
-  writeIdentity(path, { ...readIdentity(path), superseded: notice });
+  const identity = readIdentity(path);
+  // A crash between the two writes must not leave a copy without the notice, which could later
+  // stand in for a deleted identity file.
+  if (existsSync(join(path, IDENTITY_FILE))) rmSync(join(path, IDENTITY_COPY), { force: true });
+  writeIdentity(path, { ...identity, superseded: notice });
 }
 
 /**
@@ -146,7 +150,7 @@ export function isMemoryFileSystem(path: string): boolean {
  */
 export function checkIdentity(path: string, own: LogIdentity): boolean {
   const names = readdirSync(path);
-  if (names.includes(IDENTITY_FILE)) {
+  if (hasIdentity(path)) {
     const found = readIdentity(path);
     if (describe(found) === describe(own)) return true;
     throw foreign(`${path} belongs to ${describe(found)}, but this is ${describe(own)}`);
@@ -162,6 +166,16 @@ export function checkIdentity(path: string, own: LogIdentity): boolean {
  */
 export function needsIdentity(name: string): boolean {
   return !BEFORE_IDENTITY.includes(name) && !name.startsWith(FORMER_PREFIX);
+}
+
+/**
+ * Whether the folder has an identity file, or a sound copy of it beside a log. A copy without a log
+ * is left from a wipe, and must not give the wiped folder the disk id that peers trust.
+ */
+function hasIdentity(path: string): boolean {
+  if (existsSync(join(path, IDENTITY_FILE))) return true;
+  const log = join(path, 'log');
+  return readCopy(path) !== null && existsSync(log) && readdirSync(log).length > 0;
 }
 
 /**
@@ -205,8 +219,8 @@ function writeIdentity(path: string, given: Identity): void {
 }
 
 /**
- * Rewrites the identity file and its copy if they differ. Returns whether one was corrupt. A
- * missing copy doesn't count, because earlier releases wrote none.
+ * Rewrites the identity file and its copy if they differ. Returns whether one was corrupt or
+ * missing. A missing copy doesn't count, because earlier releases wrote none.
  */
 function repairIdentity(path: string): boolean {
   const main = parseOrNull(identitySchema, textOf(path, IDENTITY_FILE));
