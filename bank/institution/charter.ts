@@ -7,7 +7,7 @@ import { termsEntries } from '../control-records/entries.ts';
 import { DAY_COUNTS, dayCountName } from '../interest/day-count.ts';
 import { assertFits, assertRules, codesIn } from '../interest/deposit-product.ts';
 import { COMPOUNDINGS, type PenaltyRule, POSTINGS } from '../interest/deposit-rules.ts';
-import { formatRate, parseRate } from '../interest/rate.ts';
+import { formatRate, parsePercentage, parseRate } from '../interest/rate.ts';
 import { DEBTS, EARLY, ROUNDINGS, type Terms } from '../interest/terms.ts';
 import {
   assertClass,
@@ -291,12 +291,14 @@ function termsIn(
     above: amountIn(`${path}tiers.${i}.above`, tier.above, scale),
     rate: parseRate(`${path}tiers.${i}.rate`, tier.rate),
   }));
-  const tax = parseRate(`${path}tax`, written.tax);
-  const surcharges = written.surcharges.map((text, i) => parseRate(`${path}surcharges.${i}`, text));
+  const tax = parsePercentage(`${path}tax`, written.tax);
+  const surcharges = written.surcharges.map((text, i) =>
+    parsePercentage(`${path}surcharges.${i}`, text),
+  );
   const penalty = written.penalty && {
     ...written.penalty,
-    ofAmount: parseRate(`${path}penalty.ofAmount`, written.penalty.ofAmount),
-    ofInterest: parseRate(`${path}penalty.ofInterest`, written.penalty.ofInterest),
+    ofAmount: parsePercentage(`${path}penalty.ofAmount`, written.penalty.ofAmount),
+    ofInterest: parsePercentage(`${path}penalty.ofInterest`, written.penalty.ofInterest),
     fee: amountIn(`${path}penalty.fee`, written.penalty.fee, scale),
   };
   const rules = { codes, post, compound, payOut, tiers, bands, tax, surcharges };

@@ -16,7 +16,7 @@ import {
   type DepositRules,
   POSTINGS,
 } from '../../bank/interest/deposit-rules.ts';
-import { formatRate, parseRate } from '../../bank/interest/rate.ts';
+import { formatRate, parsePercentage, parseRate } from '../../bank/interest/rate.ts';
 import { parseDayCount, parseRounding } from '../../bank/schedule/text.ts';
 import { MisuseError } from '../../tools/terminal/exit.ts';
 import { formatMoney } from '../../tools/terminal/money.ts';
@@ -125,8 +125,8 @@ function requestOf(flags: PlanFlags, scale: number): DepositPlanRequest {
     rounding: parseRounding('--rounding', flags.rounding),
     tiers,
     bands: flags.bands === true,
-    tax: parseRate('--tax', flags.tax),
-    surcharges: (flags.surcharge ?? []).map((text) => parseRate('--surcharge', text)),
+    tax: parsePercentage('--tax', flags.tax),
+    surcharges: (flags.surcharge ?? []).map((text) => parsePercentage('--surcharge', text)),
   };
 }
 
