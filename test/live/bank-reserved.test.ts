@@ -5,7 +5,7 @@ import { configFileOf } from '../../tools/local/cluster-folder.ts';
 import { Command } from './support/command.ts';
 import { tempFolder } from './support/defer.ts';
 import { freePortRange } from './support/ports.ts';
-import { PREVIOUS_RELEASE, unpackRelease, whyNoRelease } from './support/releases.ts';
+import { RELEASE_0_4, unpackRelease, whyNoRelease } from './support/releases.ts';
 
 const TERMS = { product: 1, from: '2024-01-01', rate: '36%', dayCount: 'ACT/360' };
 const CODES = { deposit: 2020, accrued: 2030, expense: 5010 };
@@ -14,15 +14,15 @@ const FILE = {
   terms: [TERMS, { ...TERMS, kind: 'deposit', product: 10, post: 'monthly', codes: CODES }],
 };
 
-// The commands of the previous release book through its library, with the caller's own rights.
-test("the previous release's programs work until the ledger is reserved, which a restore keeps", async ({
+// The commands of release 0.4.0 book through its library, with the caller's own rights.
+test('programs of release 0.4.0 work until the ledger is reserved, which a restore keeps', async ({
   skip,
 }) => {
-  const lack = whyNoRelease(PREVIOUS_RELEASE);
+  const lack = whyNoRelease(RELEASE_0_4);
   if (lack !== null) skip(lack);
   const root = tempFolder(onTestFinished);
   const [data, port] = [join(root, 'data'), await freePortRange(33)];
-  const previous = unpackRelease(PREVIOUS_RELEASE, join(root, 'previous'));
+  const released = unpackRelease(RELEASE_0_4, join(root, 'released'));
   const start = async (folder: string, ...more: string[]) => {
     const up = new Command(onTestFinished, [
       'up',
@@ -53,7 +53,7 @@ test("the previous release's programs work until the ledger is reserved, which a
   const up = await start(data, '--administrator', 'ann');
   const ann = { EVENKEEL_CLIENT: join(data, 'local-certs/ann.json') };
   const local = { EVENKEEL_SERVERS: `127.0.0.1:${port}` };
-  const old = (line: string) => must(line, local, previous);
+  const old = (line: string) => must(line, local, released);
   const warnings = async () => {
     const { stdout } = await type(`doctor --json --config ${configFileOf(join(data, 'hz1-1'))}`);
     const { findings } = JSON.parse(stdout) as { findings: { check: string; message: string }[] };
@@ -79,7 +79,7 @@ test("the previous release's programs work until the ledger is reserved, which a
     'ledger 7001 minibank: reserved for the bank\n',
   );
   expect(await warnings()).toEqual([]);
-  for (const program of [previous, undefined])
+  for (const program of [released, undefined])
     expect((await type('loan repay 7 1', local, program)).text).toMatch(/lender/);
   const shown = await old('loan show 7 --json');
   await must('access grant local lender --ledger minibank', ann);

@@ -18,6 +18,7 @@ import {
   RELEASE_0_2,
   RELEASE_0_3,
   RELEASE_0_4,
+  RELEASE_0_5,
   SETTINGS_0_2,
   whyNoRelease,
 } from './support/releases.ts';
@@ -28,7 +29,8 @@ async function oldCluster(commit: string) {
   const root = tempFolder(onTestFinished);
   const installation = new Installation(root, commit);
   const { command } = installation;
-  const settings = { ...(commit !== RELEASE_0_3 && SETTINGS_0_2), links: SLOW_LINKS };
+  const isUpTo02 = commit === RELEASE_0_1 || commit === RELEASE_0_2;
+  const settings = { ...(isUpTo02 && SETTINGS_0_2), links: SLOW_LINKS };
   // The first release knows no TLS.
   const more = { command, ...(commit === RELEASE_0_1 && { tls: false as const }) };
   const cluster = await startCluster(onTestFinished, join(root, 'bank'), settings, more);
@@ -59,6 +61,7 @@ test.for([
   ['0.1.0', RELEASE_0_1, 15, 'other protocol version'],
   ['0.2.0', RELEASE_0_2, 18, 'release too old: server 3 does not support'],
   ['0.3.0', RELEASE_0_3, 24, 'release too old: server 3 does not support'],
+  ['0.4.0', RELEASE_0_4, 25, 'release too old: server 3 does not support'],
 ] as const)(
   'a cluster of %s refuses this release while it runs, and takes it once it is stopped',
   { timeout: 400_000 },
@@ -114,18 +117,18 @@ test.for([
   },
 );
 
-test('servers of 0.4.0 are upgraded while a dead one of 0.3.0 holds their version back', async ({
+test('servers of 0.5.0 are upgraded while a dead one of 0.4.0 holds their version back', async ({
   skip,
 }) => {
-  const lack = whyNoRelease(RELEASE_0_3) ?? whyNoRelease(RELEASE_0_4);
+  const lack = whyNoRelease(RELEASE_0_4) ?? whyNoRelease(RELEASE_0_5);
   skip(lack !== null, lack ?? '');
-  const { installation, cluster, client, customers } = await oldCluster(RELEASE_0_3);
+  const { installation, cluster, client, customers } = await oldCluster(RELEASE_0_4);
   await customers.bookDuring([client], async () => {
     await kill(cluster, 3);
-    installation.install(RELEASE_0_4);
+    installation.install(RELEASE_0_5);
     for (const server of [1, 2]) await cluster.restart(server);
     await customers.untilBusy(client);
-    expect(await versionsAt(cluster, 1)).toEqual([24]);
+    expect(await versionsAt(cluster, 1)).toEqual([25]);
     installation.install();
     for (const server of [1, 3, 2]) {
       await cluster.restart(server);

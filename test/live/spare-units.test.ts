@@ -4,13 +4,11 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, onTestFinished, test } from 'vitest';
 import { accountId, type EvenkeelClient, id, partyFor } from '../../client/index.ts';
 import { ZONES } from '../../live/cluster/cluster-plan.ts';
-import { planJoiners } from '../../live/cluster/joiner-plan.ts';
 import { until } from '../../live/until.ts';
-import { configFileOf, writeConfig } from '../../tools/local/cluster-folder.ts';
+import { configFileOf } from '../../tools/local/cluster-folder.ts';
 import { connect, startCluster } from './support/cluster.ts';
 import { Command, run } from './support/command.ts';
 import { tempFolder } from './support/defer.ts';
-import { RELEASE_0_4, unpackRelease, whyNoRelease } from './support/releases.ts';
 
 const WAIT_MS = 90_000;
 const BUDGET_MS = 400_000;
@@ -174,25 +172,3 @@ test(
   },
   BUDGET_MS,
 );
-
-test('a server of 0.4.0 that joins a cluster with spare units ends', async ({ skip }) => {
-  const lack = whyNoRelease(RELEASE_0_4);
-  if (lack !== null) skip(lack);
-  const root = tempFolder(onTestFinished);
-  const cluster = await startCluster(
-    onTestFinished,
-    join(root, 'data'),
-    {},
-    { ...SPARE, zones: 1 },
-  );
-  const [plan] = await planJoiners(cluster.server(1).plan, [ZONES[0]!]);
-  // It would refuse a setting that it does not know.
-  const { spareUnits: _, ...config } = plan!.config;
-  writeConfig(plan!.folder, config);
-  const program = unpackRelease(RELEASE_0_4, join(root, 'older'));
-  const args = ['server', '--config', configFileOf(plan!.folder)];
-  const older = new Command(onTestFinished, args, {}, undefined, program);
-  await connect(onTestFinished, cluster.addresses).addServer(config.servers.at(-1)!);
-  expect((await older.ended).code).not.toBe(0);
-  expect(older.stdout + older.stderr).toMatch(/registry_entry_unknown/);
-});

@@ -31,11 +31,12 @@ import {
   RELEASE_0_2,
   RELEASE_0_3,
   RELEASE_0_4,
+  RELEASE_0_5,
   whyNoRelease,
 } from './support/releases.ts';
 
 const WAIT_MS = 60_000;
-const RELEASES = [RELEASE_0_1, RELEASE_0_2, RELEASE_0_3, RELEASE_0_4];
+const RELEASES = [RELEASE_0_1, RELEASE_0_2, RELEASE_0_3, RELEASE_0_4, RELEASE_0_5];
 
 async function evenkeel(...args: string[]): Promise<string> {
   const end = await run(onTestFinished, args);
@@ -43,7 +44,7 @@ async function evenkeel(...args: string[]): Promise<string> {
   return end.stdout;
 }
 
-test('servers of 0.4.0 are upgraded one by one while crossings of every kind are open', async ({
+test('servers of 0.5.0 are upgraded one by one while crossings of every kind are open', async ({
   skip,
 }) => {
   const lack = RELEASES.map(whyNoRelease).find(Boolean) ?? null;
@@ -80,6 +81,12 @@ test('servers of 0.4.0 are upgraded one by one while crossings of every kind are
     return [...new Set(units.map(({ ruleVersion }) => ruleVersion))].join();
   };
   await customers.bookDuring(clients, async () => {
+    // A server can go back until the cluster version rises.
+    for (const release of [undefined, PREVIOUS_RELEASE]) {
+      installation.install(release);
+      await cluster.restart(1);
+      await customers.untilBusy(client);
+    }
     installation.install();
     for (const server of [1, 2, 3]) {
       await customers.untilBusy(client);
