@@ -3,7 +3,8 @@ export interface Clock {
   /** Monotonic time in ms. Use it only for timeouts and ages. */
   monotonicMs(): number;
   /**
-   * Wall-clock time in ns since 1970, which may jump. Use it for timestamps, never for timeouts.
+   * Wall-clock time in ns since 1970, which may jump. Never use it for timeouts. Timestamps come
+   * from `MajorityClock`, in which this clock is one vote.
    */
   wallNs(): bigint;
 }

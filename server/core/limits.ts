@@ -624,6 +624,16 @@ export const STEP_DOWN_GIVE_UP_MS = 100;
 export const PEER_FRESH_MS = 300;
 /** Maximum round trip of a heartbeat that is used to estimate a peer's clock offset. */
 export const CLOCK_RTT_MS_MAX = 200;
+/**
+ * Difference up to which two servers' clocks count as showing the same time, in addition to the
+ * round trip between them. It is well above the error of NTP.
+ */
+export const CLOCK_AGREE_MS = 100;
+/**
+ * Age, including the round trip, up to which a reading of a peer's clock counts as current. It
+ * bounds how far a timestamp can be ahead of a majority's clocks on a slow network.
+ */
+export const CLOCK_READING_AGE_MS_MAX = 5_000;
 
 /** Interval at which the disk's free space is checked. */
 export const DISK_CHECK_MS = 1_000;

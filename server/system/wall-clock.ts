@@ -1,5 +1,5 @@
-// The wall clock for the ledger's timestamps and deadlines. Certificates and tokens use the
-// machine's clock directly.
+// This server's wall clock, which is one vote in the majority's time for the ledger's timestamps
+// and deadlines. Certificates and tokens use the machine's clock directly.
 
 import type { LogLine } from '../core/log-line.ts';
 import { JumpGuard } from './jump-guard.ts';

@@ -13,6 +13,7 @@ import type { Health } from '../leadership/health.ts';
 import { ID_FILTER_WINDOW_IDS, SNAPSHOT_BYTES_PER_SECOND, SNAPSHOT_PART_ROWS } from '../limits.ts';
 import type { DiskMonitor } from '../log/disk-monitor.ts';
 import { LOG_FORMAT_VERSION, Log } from '../log/log.ts';
+import type { MajorityClock } from '../peers/majority-clock.ts';
 import { PeerPort } from '../peers/port.ts';
 import type { Router } from '../peers/router.ts';
 import type { WriteBackHold } from '../promotion/hold.ts';
@@ -127,6 +128,7 @@ export interface ServerComponents {
   readonly cluster: Cluster;
   readonly version: ClusterVersion;
   readonly health: Health;
+  readonly majorityClock: MajorityClock;
   readonly members: MembershipReconciler;
   readonly peers: PeerPort;
   readonly router: Router;
@@ -218,6 +220,7 @@ export function openUnit(
       slots: slotOwners(topology.units, topology.spareUnits),
       ruleVersion: release.ruleVersion,
       version: shared.version,
+      majorityClock: shared.majorityClock,
       isRegistered: () => registry.topology !== null,
       horizon: () => registry.horizon,
       isMemoryFull: (server) =>

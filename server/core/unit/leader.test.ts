@@ -10,7 +10,7 @@ import type { UnitEnvironment } from './environment.ts';
 import { UnitLeader } from './leader.ts';
 
 /** Leads a unit whose last entry has these rules, and gives the rules of the entries it proposes. */
-function proposedRules(ruleVersion: number, current: number): number[] {
+function proposedRules(ruleVersion: number, current: number, isTimeKnown = true): number[] {
   const proposed: number[] = [];
   const machine: Partial<Machine> = {
     ...{ ruleVersion, initialised: true, lastTimestamp: 1n, nextDeadline: null, dirtyBytes: 0 },
@@ -31,6 +31,7 @@ function proposedRules(ruleVersion: number, current: number): number[] {
   const options = {
     slots: new Uint16Array(0),
     version: { current },
+    majorityClock: { isKnown: () => isTimeKnown, reachedNs: () => 2n },
     isRegistered: () => true,
     horizon: () => null,
     isMemoryFull: () => false,
@@ -38,7 +39,7 @@ function proposedRules(ruleVersion: number, current: number): number[] {
     isFlushing: () => false,
     onWork: () => {},
   };
-  const env = { clock: { monotonicMs: () => 0, wallNs: () => 2n }, log: () => {} };
+  const env = { clock: { monotonicMs: () => 0 }, log: () => {} };
   const leader = new UnitLeader(
     options,
     { isPaused: false, diskFull: false, auditLags: false },
@@ -59,4 +60,8 @@ it.each([
   ['nothing older than it has', RuleVersion.last, CLUSTER_VERSION_MIN, []],
 ])('an idle unit upgrades its rules to %s', (_, before, current, after) => {
   expect(proposedRules(before, current)).toEqual(after);
+});
+
+it('proposes no entry while the time is not known', () => {
+  expect(proposedRules(RuleVersion.first, CLUSTER_VERSION_MIN, false)).toEqual([]);
 });
