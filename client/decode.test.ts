@@ -180,6 +180,7 @@ describe('responses that protobufjs encodes', () => {
     const units = [{ ...unit, role: 'leader', hasCopy: true, survives: 'zone' }];
     expect(decodeTopology(bytes)).toEqual({
       ...topology,
+      timeUnknown: false,
       movableClock: false,
       clockJumpMs: 0,
       survives: 'zone',

@@ -367,8 +367,13 @@ export interface Topology {
    * 0.3.0.
    */
   readonly clusterVersion?: number;
-  /** The cluster's time, in milliseconds since 1970. 0 from servers up to release 0.4.0. */
+  /**
+   * The cluster's time, which a majority of the servers' clocks has reached, in milliseconds since
+   * 1970. 0 from servers up to release 0.4.0.
+   */
   readonly timeMs?: number;
+  /** True if the answering server hears no majority. `timeMs` may then be far in the past. */
+  readonly timeUnknown?: boolean;
   /** True for a test server, whose clock may jump forward at any moment. */
   readonly movableClock?: boolean;
   /**

@@ -1,6 +1,6 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { afterAll, describe, expect, it, onTestFinished, vi } from 'vitest';
-import { SAMPLE_AGE_MS_MAX } from '../bank/basics/clock.ts';
+import { ClusterClock, SAMPLE_AGE_MS_MAX } from '../bank/basics/clock.ts';
 import { DAY_MS, dateIn } from '../bank/basics/dates.ts';
 import {
   bookDraw,
@@ -15,7 +15,7 @@ import {
   readStatement,
 } from '../bank/index.ts';
 import { EvenkeelClient, id } from '../client/index.ts';
-import { PeerViews } from '../server/core/leadership/peer-views.ts';
+import { MajorityClock } from '../server/core/peers/majority-clock.ts';
 import { newBank, refusal, SAVINGS, startBanks, TERMS } from './bank-setup.ts';
 
 // The server runs in this process. Only what a test runs within `callers` has a wrong clock.
@@ -108,6 +108,17 @@ it('closes no date that the units have not reached, if the servers report no tim
   });
 });
 
+it('takes no time from a server that does not know it', async () => {
+  const client = new EvenkeelClient({ addresses });
+  onTestFinished(() => client.close());
+  const stale = { ...(await client.topology()), timeMs: 1, timeUnknown: true };
+  const asked = vi.spyOn(client, 'topology').mockResolvedValue(stale);
+  const clock = ClusterClock.of(client);
+  await expect(clock.read()).rejects.toMatchObject({ code: 'unavailable' });
+  asked.mockReset().mockResolvedValueOnce(stale);
+  expect(await clock.read()).toBeGreaterThan(clusterMs() - DAY_MS);
+});
+
 it('fetches the time once for all callers, and again after a minute', async () => {
   const { institution, client } = await bankAtNoon();
   const asked = vi.spyOn(client, 'topology');
@@ -125,10 +136,10 @@ it('fetches the time once for all callers, and again after a minute', async () =
 it("gets the other servers' time from a server whose clock is off, but never a time before the bookings", async () => {
   const { client, lend, today } = await bankAtNoon();
   for (const unit of [1, 2]) await lend(1_00n, unit);
-  const error = vi.spyOn(PeerViews.prototype, 'clockErrorMs');
-  onTestFinished(() => error.mockRestore());
+  const majority = vi.spyOn(MajorityClock.prototype, 'reachedNs');
+  onTestFinished(() => majority.mockRestore());
   const dateIfOffBy = async (days: number) => {
-    error.mockReturnValue(days * DAY_MS);
+    majority.mockReturnValue(BigInt(Math.round(clusterMs()) - days * DAY_MS) * 1_000_000n);
     return dateIn('UTC', (await client.topology()).timeMs!);
   };
   expect([await dateIfOffBy(-10), await dateIfOffBy(10)]).toEqual([today + 10, today]);

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { IdSource } from '../../client/id.ts';
-import type { EvenkeelClient } from '../../client/index.ts';
+import { ClientError, type EvenkeelClient, type Topology } from '../../client/index.ts';
 
 // The bank takes its dates from the cluster's clock, wherever it runs. A server reports the time,
 // and this machine only measures the time elapsed since. No other file of the bank may read a clock
@@ -13,6 +14,9 @@ export const SAMPLE_AGE_MS_MAX = 60_000;
  * (the clock was set, or the machine slept), the cluster's time is fetched again.
  */
 const STEP_MS_MAX = 1_000;
+/** Number of times that the time is requested again from a server that doesn't know it. */
+const RETRIES_MAX = 20;
+const RETRY_MS = 100;
 
 /**
  * One instant as read on 3 clocks: the cluster's, and the local wall and monotonic (`steadyMs`)
@@ -29,7 +33,7 @@ interface ClockSample {
   readonly isMovable: boolean;
 }
 
-type Source = Pick<EvenkeelClient, 'topology'>;
+type Source = Pick<EvenkeelClient, 'topology' | 'ledgers'>;
 
 const CLOCKS = new WeakMap<Source, ClusterClock>();
 
@@ -93,7 +97,7 @@ export class ClusterClock {
   }
 
   async #fetch(): Promise<void> {
-    const { timeMs, movableClock = false } = await this.#client.topology();
+    const { timeMs, movableClock = false } = await this.#topologyWithTime();
     const wallMs = Date.now();
     // Servers of release 0.4.0 don't report the time, so fall back to the local clock.
     this.#last = {
@@ -102,5 +106,21 @@ export class ClusterClock {
       steadyMs: performance.now(),
       isMovable: movableClock,
     };
+  }
+
+  /** Fetches the topology from a server that knows the time. Rejects with `unavailable`. */
+  async #topologyWithTime(): Promise<Topology> {
+    for (let retries = 0; retries <= RETRIES_MAX; retries += 1) {
+      if (retries > 0) await sleep(RETRY_MS);
+      const topology = await this.#client.topology();
+      if (topology.timeUnknown !== true) return topology;
+      // Any server returns its topology, but this read needs a majority. It waits for one, and
+      // moves the client away from a server that is cut off.
+      await this.#client.ledgers();
+    }
+    throw new ClientError(
+      'unavailable',
+      'the server hears no majority, and does not know the time',
+    );
   }
 }

@@ -445,7 +445,7 @@ type GetTopologyResponse struct {
 	// "registry behind" or "clock off". Empty if it is healthy.
 	Ailment string `protobuf:"bytes,10,opt,name=ailment,proto3" json:"ailment,omitempty"`
 	// The answering server's clock minus the median of the clocks of itself and all servers that it
-	// reaches.
+	// reaches. The median of an even number of clocks is halfway between the middle two.
 	ClockErrorMs int64 `protobuf:"zigzag64,11,opt,name=clock_error_ms,json=clockErrorMs,proto3" json:"clock_error_ms,omitempty"`
 	// Known servers that refuse the answering server's connections, or whose connections it refuses.
 	RefusedPeers []*RefusedPeer `protobuf:"bytes,12,rep,name=refused_peers,json=refusedPeers,proto3" json:"refused_peers,omitempty"`
@@ -490,9 +490,12 @@ type GetTopologyResponse struct {
 	Archive *ArchiveStatus `protobuf:"bytes,41,opt,name=archive,proto3" json:"archive,omitempty"`
 	// The highest cluster version that all servers are known to support. Releases up to 0.3.0 give 0.
 	ClusterVersion uint32 `protobuf:"varint,42,opt,name=cluster_version,json=clusterVersion,proto3" json:"cluster_version,omitempty"`
-	// The cluster's time, in milliseconds since 1970: the median of the servers' clocks, unless the timestamps of
-	// all units on the answering server are later. Releases up to 0.4.0 give 0.
+	// The cluster's time, in milliseconds since 1970: the latest time that a majority of the servers' clocks has
+	// reached, unless the timestamps of all units on the answering server are later. Releases up to 0.4.0 give 0.
 	TimeMs uint64 `protobuf:"varint,43,opt,name=time_ms,json=timeMs,proto3" json:"time_ms,omitempty"`
+	// True if the answering server has not heard a majority lately. `time_ms` is then only a time that the cluster
+	// has reached, and may be far in the past.
+	TimeUnknown bool `protobuf:"varint,47,opt,name=time_unknown,json=timeUnknown,proto3" json:"time_unknown,omitempty"`
 	// True for a test server, whose clock may jump forward at any moment.
 	MovableClock bool `protobuf:"varint,44,opt,name=movable_clock,json=movableClock,proto3" json:"movable_clock,omitempty"`
 	// The size of a forward jump of the machine's clock, which the answering server ignores.
@@ -749,6 +752,13 @@ func (x *GetTopologyResponse) GetTimeMs() uint64 {
 		return x.TimeMs
 	}
 	return 0
+}
+
+func (x *GetTopologyResponse) GetTimeUnknown() bool {
+	if x != nil {
+		return x.TimeUnknown
+	}
+	return false
 }
 
 func (x *GetTopologyResponse) GetMovableClock() bool {
@@ -5188,7 +5198,7 @@ const file_evenkeel_v1_cluster_proto_rawDesc = "" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12)\n" +
 	"\x10before_timestamp\x18\x02 \x01(\x06R\x0fbeforeTimestamp\"\x14\n" +
 	"\x12ReportFeedResponse\"\x14\n" +
-	"\x12GetTopologyRequest\"\xbd\v\n" +
+	"\x12GetTopologyRequest\"\xe0\v\n" +
 	"\x13GetTopologyResponse\x12\x1d\n" +
 	"\n" +
 	"cluster_id\x18\x01 \x01(\tR\tclusterId\x12)\n" +
@@ -5225,7 +5235,8 @@ const file_evenkeel_v1_cluster_proto_rawDesc = "" +
 	"\bforecast\x18( \x01(\v2\x15.evenkeel.v1.ForecastR\bforecast\x124\n" +
 	"\aarchive\x18) \x01(\v2\x1a.evenkeel.v1.ArchiveStatusR\aarchive\x12'\n" +
 	"\x0fcluster_version\x18* \x01(\rR\x0eclusterVersion\x12\x17\n" +
-	"\atime_ms\x18+ \x01(\x04R\x06timeMs\x12#\n" +
+	"\atime_ms\x18+ \x01(\x04R\x06timeMs\x12!\n" +
+	"\ftime_unknown\x18/ \x01(\bR\vtimeUnknown\x12#\n" +
 	"\rmovable_clock\x18, \x01(\bR\fmovableClock\x12\"\n" +
 	"\rclock_jump_ms\x18- \x01(\x04R\vclockJumpMs\x12+\n" +
 	"\x06timing\x18. \x01(\v2\x13.evenkeel.v1.TimingR\x06timing\"\xf0\x02\n" +

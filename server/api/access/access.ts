@@ -79,6 +79,7 @@ export function openAccess(options: AccessOptions): AccessControl {
       authority,
       changes: core.changes,
       askServers,
+      time: () => core.time,
       namedServers: () => (tls === null ? [] : serversOf(config, core.registry.topology)),
     }),
     issuers,

@@ -16,6 +16,7 @@ import {
   noSuchRequest,
 } from '../../core/registry/access-state.ts';
 import { changeProblem } from '../../core/registry/cluster-change.ts';
+import { type ClusterTime, currentTimeMs } from '../../core/server/cluster-time.ts';
 import { isLoopback } from '../../system/config/checks.ts';
 import { certNameOf, type ServerRow } from '../../system/config/servers.ts';
 import { callGateway } from '../call-gateway.ts';
@@ -33,6 +34,8 @@ export interface AdministrationDeps {
    * their releases can read log entries about rights.
    */
   askServers(): Promise<readonly AccessReadiness[]>;
+  /** Returns the cluster's time, by which requests for approval expire. */
+  readonly time: () => ClusterTime;
   /** Returns the cluster's servers, to compare their certificate names. Empty without TLS. */
   readonly namedServers: () => readonly ServerRow[];
 }
@@ -192,7 +195,7 @@ export class AccessAdmin {
     change: AccessChange,
     signal?: AbortSignal,
   ): Promise<AccessOutcome> {
-    const request = { id: randomUUID(), by, atMs: Date.now(), change };
+    const request = { id: randomUUID(), by, atMs: currentTimeMs(this.#deps.time()), change };
     const outcome = await callGateway<AccessOutcome>(signal, (done) =>
       this.#deps.changes.changeAccess(request, (error, result) => done(error, result!)),
     );

@@ -49,7 +49,8 @@ export function accessHandlers(deps: ServiceDeps & ReadAllDeps) {
     ListGrants: handle(method.listGrants, async () => {
       await authority.catchUp();
       const { isInForce, fourEyes, isStrict, grants, approvals } = authority.state;
-      const waiting = approvals.filter(({ isDone, untilMs }) => !isDone && untilMs > Date.now());
+      const nowMs = Number(deps.topology().timeMs);
+      const waiting = approvals.filter(({ isDone, untilMs }) => !isDone && untilMs > nowMs);
       return {
         inForce: isInForce,
         fourEyes,

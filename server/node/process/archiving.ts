@@ -25,9 +25,9 @@ import {
   tooNearRefusal,
   unitRefusal,
 } from '../../core/registry/horizon.ts';
+import { currentTimeMs } from '../../core/server/cluster-time.ts';
 import type { Server } from '../../core/server/server.ts';
 import type { LedgerUnit } from '../../core/unit/unit.ts';
-import { wallMs } from '../../system/wall-clock.ts';
 import { assertBooksAllow } from './horizon-checks.ts';
 
 /** Maximum lagging change feeds to name in an error message. */
@@ -95,7 +95,7 @@ export class Archiving {
     const timeMs = Number(BigInt(horizon.time) / 1_000_000n);
     // After a disaster promotion, a unit may have a horizon that the registry doesn't know.
     const [refusal] = [
-      tooNearRefusal(timeMs, wallMs(), this.#minimumDays),
+      tooNearRefusal(timeMs, currentTimeMs(this.#core.time), this.#minimumDays),
       ...units.map(({ unit, machine }) =>
         unitRefusal(horizonOfUnit(horizon, unit), machine.horizon),
       ),
@@ -130,7 +130,7 @@ export class Archiving {
       );
     if (owner.length > prefix.length)
       throw denial('permission_denied', `'${name}' names a feed of another caller: rename yours`);
-    const atMs = wallMs();
+    const atMs = currentTimeMs(this.#core.time);
     return this.#report({ name, beforeMs: Math.min(beforeMs, atMs), atMs }, signal);
   }
 

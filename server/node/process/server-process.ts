@@ -55,6 +55,7 @@ import { hasMetPeers } from '../peers/known-disks.ts';
 import type { PeerLinks } from '../peers/links.ts';
 import { refuseIfSuperseded } from '../promotion/fence.ts';
 import { Archiving } from './archiving.ts';
+import { confirmedTimeMs } from './confirmed-time.ts';
 import { EventLoopDriver } from './event-loop-driver.ts';
 import { feedsOf } from './feeds.ts';
 import { Forecaster } from './forecaster.ts';
@@ -75,7 +76,6 @@ import { assertRestoredBooks } from './restored-books.ts';
 import { ServerPeers } from './server-peers.ts';
 import { recordStart, refuseSkippedRelease } from './skipped-release.ts';
 import { topologyOf } from './status.ts';
-import { clusterTimeMs } from './topology-view.ts';
 import { warmUp } from './warm-up.ts';
 
 /**
@@ -450,7 +450,7 @@ export class ServerProcess {
 
   #checkHealth(): void {
     if (isPromotionDue(this.#core)) this.#guarded(() => assertNoStopRequest(this.#folder.path));
-    reviewJump(() => clusterTimeMs(this.#core, this.#config.units));
+    reviewJump(() => confirmedTimeMs(this.#core, wallMs()));
     void this.#arbiterCheck.poll(this.#core.arbiter);
     this.#services.setServing(this.#readiness.whyNotServing() === null);
     if (this.#metrics !== null) this.#guarded(() => this.#readiness.pollLeaders(performance.now()));

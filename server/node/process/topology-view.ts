@@ -42,6 +42,7 @@ export function baseTopologyOf(
   const servers = serversOf(config, topology);
   const { problem, clockErrorMs, peers } = core.health;
   const { candidacyCityMs: city, candidacyRemoteMs: remote, ...timeouts } = config.consensus;
+  const { time } = core;
   const { slotOwners } = core.registry;
   const arbiter = arbiterStatusOf(core, arbiterCheck.problem);
   const unanswered = core.unansweredByUnit();
@@ -89,7 +90,8 @@ export function baseTopologyOf(
     registryLeaderServerId: core.registry.group.leader,
     ailment: problem ?? '',
     clockErrorMs: BigInt(Math.round(clockErrorMs)),
-    timeMs: BigInt(clusterTimeMs(core, config.units)),
+    timeMs: BigInt(time.reachedMs),
+    timeUnknown: !time.isKnown,
     clockJumpMs: BigInt(ignoredJumpMs()),
     movableClock: config.movableClock === true,
     timing: {
@@ -125,19 +127,6 @@ export function baseTopologyOf(
       unsignedMs: BigInt(unsignedMs),
     })),
   });
-}
-
-/**
- * Returns the cluster's current time in ms since 1970: this server's clock, corrected by its offset
- * from its peers. If the latest timestamp of every local replica is later than that, it returns the
- * earliest of those timestamps.
- */
-export function clusterTimeMs(core: Server, units: number): number {
-  const bookedMs = Array.from({ length: units }, (_, i) => core.unit(i + 1)).flatMap((unit) =>
-    unit === undefined ? [] : Number(unit.machine.lastTimestamp / 1_000_000n),
-  );
-  const reachedMs = bookedMs.length === 0 ? 0 : Math.min(...bookedMs);
-  return Math.max(Math.round(wallMs() - core.health.clockErrorMs), reachedMs);
 }
 
 /**

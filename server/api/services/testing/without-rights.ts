@@ -25,6 +25,7 @@ export function withoutRights(gateway: Gateway, tls: ServerTls | null): AccessDe
       authority,
       changes: { changeAccess: absent },
       askServers: absent,
+      time: absent,
       namedServers: () => [],
     }),
     readiness: { serverId: 2, speaksPlaintextBeyondLoopback: false, administrators: [] },

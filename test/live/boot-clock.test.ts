@@ -1,0 +1,62 @@
+import { expect, onTestFinished, test, vi } from 'vitest';
+import { dateIn } from '../../bank/basics/dates.ts';
+import { closeEndedDays, formatDay, Institution } from '../../bank/index.ts';
+import { id, pending, post } from '../../client/index.ts';
+import { DAY_MS, HOUR_MS } from '../../proto/time.ts';
+import { newBank, TERMS } from '../bank-setup.ts';
+import { connect, startCluster } from './support/cluster.ts';
+import { run } from './support/command.ts';
+import { tempFolder } from './support/defer.ts';
+
+const LEDGER = 7001;
+
+/** Runs `start`, and gives the processes that it starts at once a clock that is `days` ahead. */
+function withClockAhead(days: number, start: () => void): void {
+  const code = `const now = Date.now; Date.now = () => now() + ${days * DAY_MS};`;
+  vi.stubEnv('NODE_OPTIONS', `--import=data:text/javascript,${encodeURIComponent(code)}`);
+  start();
+  vi.unstubAllEnvs();
+}
+
+test('a server that starts 40 days ahead, beside one other, closes no day and expires no hold', async () => {
+  const cluster = await startCluster(onTestFinished, tempFolder(onTestFinished), {}, { units: 1 });
+  const client = connect(onTestFinished, cluster.addresses);
+  // It is about noon in this time zone, so no day ends during the test.
+  const west = new Date().getUTCHours() - 12;
+  const timeZone = `Etc/GMT${west < 0 ? '' : '+'}${west}`;
+  const today = dateIn(timeZone, Date.now());
+  const firstDay = formatDay(today);
+  const terms = [{ ...TERMS, from: firstDay }];
+  const bank = await newBank(client, LEDGER, { firstDay, timeZone, terms });
+  const [payer, payee] = [await bank.customer(100n), await bank.customer(100n)];
+  const accounts = { debitAccountId: payer.accountId, creditAccountId: payee.accountId };
+  const payment = { ...accounts, amount: 1n, ledger: LEDGER, code: 99 };
+  const hold = pending({ id: id(), ...payment }, 7 * 86_400);
+  expect((await client.transfer(hold)).ok).toBe(true);
+
+  // The remote server stops first, so that its log is not the longer one, and the fast server leads.
+  const [fast, second, remote] = [cluster.server(1), cluster.server(2), cluster.server(3)];
+  await remote.end();
+  expect((await client.transfer({ id: id(), ...payment })).ok).toBe(true);
+  await Promise.all([fast.end(), second.end()]);
+  withClockAhead(40, () => fast.restart());
+  remote.restart();
+  await Promise.all([fast.ready(), remote.ready()]);
+
+  const ofFast = connect(onTestFinished, [fast.address]);
+  const { timestamp } = await ofFast.transfer({ id: id(), ...payment });
+  expect(Math.abs(Number(timestamp / 1_000_000n) - Date.now())).toBeLessThan(HOUR_MS);
+  const { units, timeMs } = await ofFast.topology();
+  expect(units[0]!.leaderServerId).toBe(fast.id);
+  expect(Math.abs(timeMs! - Date.now())).toBeLessThan(HOUR_MS);
+  const institution = await Institution.load(ofFast, bank.institution.ledger);
+  expect(await closeEndedDays([institution])).toEqual({ closed: [], refusals: new Map() });
+  expect(await institution.today()).toBe(today);
+  expect((await ofFast.transfer(post(hold, { id: id() }))).ok).toBe(true);
+
+  const status = async () =>
+    (await run(onTestFinished, ['status', '--servers', fast.address])).stdout;
+  await expect
+    .poll(status, { timeout: 60_000 })
+    .toMatch(/server 1 has a clock that is .* ahead of/);
+});
