@@ -101,6 +101,8 @@ export function statusText(results: readonly TopologyResult[]): string {
       );
     if (ailment !== '')
       problems.push(`server ${serverId} ${healthProblemText(ailment, clockErrorMs)}`);
+    if (ailment !== 'clock off' && Math.abs(clockErrorMs) > CLOCK_OFF_MS_MAX)
+      problems.push(`server ${serverId} ${clockDisputeText(clockErrorMs)}`);
     if (result.topology.clockJumpMs)
       problems.push(
         `server ${serverId} ignores its machine's clock, which has jumped ahead by ${ageText(result.topology.clockJumpMs)}: correct the clock, and restart the server only if the new time is right`,
@@ -211,6 +213,15 @@ function partitionTexts(servers: readonly Topology[]): string[] {
     const ids = unheard.map(({ id }) => id).join(', ');
     return `server ${serverId} does not hear the leader of unit ${ids}: if that lasts, check its network`;
   });
+}
+
+/**
+ * Describes a clock that is far from the median although its server doesn't count as unhealthy for
+ * it, as when only two servers are up and disagree.
+ */
+function clockDisputeText(clockErrorMs: number): string {
+  const side = clockErrorMs > 0 ? 'ahead of' : 'behind';
+  return `has a clock that is ${ageText(Math.abs(clockErrorMs))} ${side} the median of the servers that are up: find the wrong clock and correct it; until then the ledger goes by the time that a majority has reached`;
 }
 
 /**

@@ -135,7 +135,7 @@ export class Health {
     return {
       problem: this.problem,
       stallMs: this.stallMs,
-      clockErrorMs: this.#peers.clockErrorMs(nowMs),
+      clockErrorMs: this.#peers.reportedClockErrorMs(nowMs),
       peers: this.#peers.all.map(({ server, heardMs, rttMs, clockOffsetMs, logEnd }) => ({
         server,
         heardMsAgo: nowMs - heardMs,

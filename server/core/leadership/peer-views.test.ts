@@ -68,6 +68,13 @@ describe('the error of our clock', () => {
     expect(peersWith(5_000).clockErrorMs(NOW_MS)).toBeCloseTo(0);
   });
 
+  it('is reported as half the difference if the clocks are evenly split', () => {
+    expect(peersWith(5_000).reportedClockErrorMs(NOW_MS)).toBe(-2_500);
+    expect(peersWith(-900, -900, 0).reportedClockErrorMs(NOW_MS)).toBe(450);
+    expect(peersWith(5_000, 0).reportedClockErrorMs(NOW_MS)).toBeCloseTo(0);
+    expect(peersWith(5_000, 0, 0).reportedClockErrorMs(NOW_MS)).toBeCloseTo(0);
+  });
+
   it('follows the majority of five', () => {
     expect(peersWith(900, 900, 900, 0).clockErrorMs(NOW_MS)).toBe(-900);
     expect(peersWith(900, 900, 0, 0).clockErrorMs(NOW_MS)).toBeCloseTo(0);

@@ -132,6 +132,16 @@ export class PeerViews {
   }
 
   /**
+   * Returns this server's clock minus the median, for operators. With an even number of clocks, the
+   * median is halfway between the middle two. Two servers that disagree then both report it,
+   * although neither can tell which is wrong.
+   */
+  reportedClockErrorMs(nowMs: number): number {
+    const offsets = this.#sortedOffsets(nowMs);
+    return -(offsets[(offsets.length - 1) >> 1]! + offsets[offsets.length >> 1]!) / 2;
+  }
+
+  /**
    * Whether the peer has echoed a heartbeat lately, however slowly, so that the link works in both
    * directions.
    */
@@ -195,20 +205,25 @@ export class PeerViews {
     return view;
   }
 
-  /**
-   * Returns the median clock offset of this server (0) and its reachable peers. It runs in every
-   * tick, so it reuses its array.
-   */
   #medianOffsetMs(nowMs: number): number {
+    const offsets = this.#sortedOffsets(nowMs);
+    const low = offsets[(offsets.length - 1) >> 1]!;
+    const high = offsets[offsets.length >> 1]!;
+    return Math.abs(low) <= Math.abs(high) ? low : high;
+  }
+
+  /**
+   * Returns the clock offsets of this server (0) and its reachable peers, ascending. It runs in
+   * every tick, so it reuses its array.
+   */
+  #sortedOffsets(nowMs: number): readonly number[] {
     const offsets = this.#offsets;
     offsets.length = 0;
     insert(offsets, 0);
     for (const view of this.all) {
       if (isFresh(view, nowMs) && view.clockOffsetMs !== null) insert(offsets, view.clockOffsetMs);
     }
-    const low = offsets[(offsets.length - 1) >> 1]!;
-    const high = offsets[offsets.length >> 1]!;
-    return Math.abs(low) <= Math.abs(high) ? low : high;
+    return offsets;
   }
 }
 
