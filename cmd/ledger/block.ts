@@ -1,4 +1,5 @@
 import type { Command } from 'commander';
+import { ClusterClock } from '../../bank/basics/clock.ts';
 import {
   type Account,
   block,
@@ -87,7 +88,7 @@ async function add(text: string, flags: AddFlags): Promise<void> {
   if (reason.trim() === '') throw new MisuseError('--reason is empty: say why it is blocked');
   checkTexts(reason, reference);
   const sides = ofAmount ? 'amount' : debits && credits ? 'both' : debits ? 'debits' : 'credits';
-  const { timeout, untilNs } = parseEnd(flags, Date.now());
+  parseEnd(flags, Date.now());
   const blockId = flags.id === undefined ? id() : parseId('--id', flags.id);
   const arg = parseAccount('account', text);
   await withClient(flags, async (client) => {
@@ -97,6 +98,8 @@ async function add(text: string, flags: AddFlags): Promise<void> {
     const amount = ofAmount ? parseAmount(flags.amount!, parseLedger(ledgers, `${ledger}`)) : 0n;
     if (ofAmount && amount === 0n) throw new MisuseError('--amount must be above 0');
     await ensureBlockAccount(client, ledger, accountId);
+    // A block that has expired can't be undone, so its length must not depend on this machine's clock.
+    const { timeout, untilNs } = parseEnd(flags, await ClusterClock.of(client).read());
     const base = { id: blockId, accountId, ledger, reason, reference, timeout };
     let order = sides === 'amount' ? blockAmount({ ...base, amount }) : block({ ...base, sides });
     let result = await sendTransfer(client, order, false);
