@@ -28,6 +28,7 @@ import {
   promisesKept,
   sameLog,
   termsMonotonic,
+  timeReached,
 } from './watch-checkers.ts';
 
 export { acknowledgedProof } from './acknowledged.ts';
@@ -57,6 +58,7 @@ export const CHECKERS: readonly Checker[] = [
   promisesKept,
   sameLog,
   commitsDurable,
+  timeReached,
   arbiterTruthful,
   caughtUpFirst,
   deletionsRemembered,

@@ -75,6 +75,14 @@ export const commitsDurable: Checker = {
   },
 };
 
+/** Checks that no entry is stamped, and no hold expires, ahead of a majority's clocks. */
+export const timeReached: Checker = {
+  name: "time within a majority's clocks",
+  check({ watch: { ledgerTime } }) {
+    return checkResult(this.name, ledgerTime.made, ledgerTime.wrong);
+  },
+};
+
 /**
  * Checks that the server in the remote city has every commit whenever the external tie-breaker
  * (arbiter) records that both cities have them all.

@@ -13,6 +13,7 @@ import { MoveWatch } from './move-watch.ts';
 import { addProblem } from './problems.ts';
 import { PromiseWatch } from './promise-watch.ts';
 import { QuorumWatch } from './quorum-watch.ts';
+import { TimeWatch } from './time-watch.ts';
 
 /**
  * Observes every Raft message and applied entry of a simulated cluster from its start. Invariants
@@ -30,6 +31,7 @@ export class SafetyWatch implements WorldWatcher {
   readonly deletions = new DeletionWatch(this.#acks);
   readonly moves = new MoveWatch();
   readonly times = new BookingTimes();
+  readonly ledgerTime = new TimeWatch();
   leadersSeen = 0;
   termsSeen = 0;
   entriesSeen = 0;
@@ -111,6 +113,7 @@ export class SafetyWatch implements WorldWatcher {
     if (server !== this.#successor && this.logs.get(unit)?.at(entry.index) === undefined) {
       const hasLed = (id: ServerId) => this.#hasLed(id, unit, entry.term);
       this.quorums.committed(world, server, unit, entry, hasLed);
+      this.ledgerTime.committed(world, server, unit, entry);
     }
     this.entry(server, unit, entry, results, world.scheduler.nowUs);
   }

@@ -1,5 +1,6 @@
 import { badDisk } from './bad-disk.ts';
 import { bitRot } from './bit-rot.ts';
+import { bootClock } from './boot-clock.ts';
 import { bothCityZonesLost } from './both-city-zones-lost.ts';
 import { cityLoss, citySilent } from './city-loss.ts';
 import { cityPartition } from './city-partition.ts';
@@ -57,6 +58,7 @@ export const DRILLS: readonly Drill[] = [
   badDisk,
   failedSync,
   clockJump,
+  bootClock,
   doubleFault,
   bothCityZonesLost,
   cityLoss,

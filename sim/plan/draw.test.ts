@@ -45,6 +45,15 @@ describe('a randomly drawn plan', () => {
   });
 });
 
+it('sometimes starts a server with a clock that is years ahead, or years behind', () => {
+  const offsetsMs = SEEDS.flatMap((seed) => drawPlan(seed).faults).flatMap(({ what }) =>
+    what.kind === 'clock jump' ? [what.ms] : [],
+  );
+  const yearMs = 365 * 86_400_000;
+  expect(Math.max(...offsetsMs)).toBeGreaterThan(10 * yearMs);
+  expect(Math.min(...offsetsMs)).toBeLessThan(-10 * yearMs);
+});
+
 it('sometimes starves the servers of CPU, and sometimes overloads them too', () => {
   const busy = SEEDS.map(drawPlan).filter(({ cores }) => cores !== undefined);
   expect(busy.length).toBeGreaterThan(SEEDS.length / 20);

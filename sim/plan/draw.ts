@@ -5,6 +5,7 @@ import { Random } from '../world/random.ts';
 import { FIVE_ZONES, placesUnits } from '../world/topologies.ts';
 import { clusterOf } from './cluster.ts';
 import { drawAdminOps } from './draw-admin-ops.ts';
+import { drawBootClock } from './draw-boot-clock.ts';
 import { DEPOSED_MS, drawPromotion, drawRuleChanges, drawSplits } from './draw-cities.ts';
 import { drawFaults } from './draw-faults.ts';
 import { isAdminOp } from './faults.ts';
@@ -43,6 +44,8 @@ const NOTES_SHARE = 0.5;
 /** Fraction of plans with faults and a steady load that also archive old transfers. */
 const ARCHIVING_SHARE = 0.4;
 const CORRUPTION_SHARE = 0.3;
+/** Fraction of plans with faults in which a server starts with a clock that is days or years off. */
+const BOOT_CLOCK_SHARE = 0.2;
 const SPARE_SHARE = 0.25;
 /**
  * Extra requests per second in an overload surge. It is short, because each request must be checked
@@ -56,6 +59,11 @@ const SURGE_MS = 700;
  * cluster must survive, so a failing run has found a bug.
  */
 export function drawPlan(seed: number): RunPlan {
+  return withBootClock(drawPlanWithoutBootClock(seed));
+}
+
+/** Returns the seed's plan without the start of a server whose clock is days or years off. */
+export function drawPlanWithoutBootClock(seed: number): RunPlan {
   return withCorruption(
     withArchiving(withNotes(withSpareUnits(drawAnyPlan(seed))), ARCHIVING_SHARE),
   );
@@ -143,6 +151,19 @@ function withCorruption(plan: RunPlan): RunPlan {
   const at = { server: random.pick(clusterOf(plan).servers).id };
   const atMs = random.below(plan.durationMs);
   const more = withFaults(plan, [{ atMs, forMs: 0, what: { kind: 'corrupt books', at } }]);
+  return unsurvivable(more) === null ? more : plan;
+}
+
+/**
+ * Randomly lets a server start with a wrong clock. A plan with a promotion gets none, because the
+ * promoted server is alone, and so must trust its clock.
+ */
+function withBootClock(plan: RunPlan): RunPlan {
+  const random = new Random(plan.seed, 'boot clock');
+  const isEligible =
+    plan.faults.length > 0 && plan.faults.every(({ what }) => what.kind !== 'promote');
+  if (!isEligible || !random.chance(BOOT_CLOCK_SHARE)) return plan;
+  const more = withFaults(plan, drawBootClock(random, plan));
   return unsurvivable(more) === null ? more : plan;
 }
 

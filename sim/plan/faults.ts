@@ -93,9 +93,13 @@ const DISKS = [
   fault('slow books', { ...AT, times: FACTOR }),
 ] as const;
 
+/** Largest error of a wall clock: 50 years, which keeps a simulated clock after 1970. */
+const CLOCK_ERROR_MS_MAX = 50 * 365 * 86_400_000;
+
 const CLOCKS = [
-  // The wall clock is off by `ms`. The monotonic clock is not affected.
-  fault('clock jump', { ...AT, ms: z.number().min(-86_400_000).max(86_400_000) }),
+  // The wall clock is off by `ms`. The monotonic clock is not affected. Together with a crash, the
+  // server starts with that clock.
+  fault('clock jump', { ...AT, ms: z.number().min(-CLOCK_ERROR_MS_MAX).max(CLOCK_ERROR_MS_MAX) }),
   // All clocks of the server, and with them its ticks, run fast or slow.
   fault('clock drift', { ...AT, ppm: z.number().min(-900_000).max(9_000_000) }),
 ] as const;

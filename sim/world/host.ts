@@ -172,6 +172,8 @@ export class Host {
    */
   lastPromotability: Promotability | null = null;
   readonly #clock: HostClock;
+  /** The highest reading of the wall clock so far, in µs since WALL_START_NS. */
+  #latestWallUs = Number.NEGATIVE_INFINITY;
   readonly counts: HostCounts = {
     held: 0,
     swallowed: 0,
@@ -228,6 +230,21 @@ export class Host {
     return this.#books;
   }
 
+  /**
+   * The latest time that the machine's wall clock has shown, in ms since 1970. It doesn't decrease
+   * when the clock is set back.
+   */
+  get latestWallMs(): number {
+    this.#readWallUs();
+    return Number(WALL_START_NS / 1_000_000n) + Math.ceil(this.#latestWallUs / 1_000);
+  }
+
+  #readWallUs(): number {
+    const us = this.#clock.wallUs + this.clockOffsetMs * 1_000;
+    this.#latestWallUs = Math.max(this.#latestWallUs, us);
+    return us;
+  }
+
   /** Starts a new server process on what the host's disk holds. */
   start(): void {
     if (this.#server !== null) throw new Error(`server ${this.id} is running`);
@@ -248,8 +265,7 @@ export class Host {
         monotonicMs: () => this.#clock.monotonicUs / 1_000,
         wallNs: () => {
           this.counts.wallReads += 1;
-          const us = this.#clock.wallUs + this.clockOffsetMs * 1_000;
-          return WALL_START_NS + BigInt(Math.round(us)) * 1_000n;
+          return WALL_START_NS + BigInt(Math.round(this.#readWallUs())) * 1_000n;
         },
       },
       random: () => random.next(),

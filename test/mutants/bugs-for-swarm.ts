@@ -244,6 +244,13 @@ export const SWARM_BUGS = allOf<SwarmBug>({
   ],
   'pending transfers over units': [
     {
+      name: 'stamps-by-own-clock',
+      fault: "A leader stamps entries and expires holds by its own clock, not by a majority's.",
+      in: 'UnitLeader.#nextTimestamp',
+      find: 'this.#options.majorityClock.reachedNs(voterSetsOf(this.#group.raft.membership))',
+      replace: 'this.#env.clock.wallNs()',
+    },
+    {
       name: 'far-unit-expires-by-itself',
       fault: 'The far unit of a pending transfer lets it expire by its own clock too.',
       in: 'recordPendingSide',

@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import type { Finding } from '../../sim/check/checker.ts';
 import {
-  drawPlan,
+  drawPlanWithoutBootClock,
   SMALL_PLANS,
   type SwarmMode,
   withoutArchiving,
@@ -39,7 +39,8 @@ for (const run of runs) {
 
 /** Returns what the run's first check saw, or null. */
 function hunt({ seed, calm, plans, notes }: HuntRun): Caught | null {
-  const drawn = plans === null ? withoutCoalescing(drawPlan(seed)) : SMALL_PLANS[plans](seed);
+  const drawn =
+    plans === null ? withoutCoalescing(drawPlanWithoutBootClock(seed)) : SMALL_PLANS[plans](seed);
   if (notes && drawn.load.notes === undefined) return null;
   const noted = notes ? drawn : withoutNotes(drawn);
   const plan = withoutSpareUnits(plans === 'horizons' ? noted : withoutArchiving(noted));

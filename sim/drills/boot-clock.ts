@@ -1,0 +1,33 @@
+import { DAY_MS } from '../../proto/time.ts';
+import { between, DEFAULT_SETUP } from './common.ts';
+import type { Drill } from './drill.ts';
+import { needsThreeServers, needsThreeZones } from './roles.ts';
+
+const POWER_CUT_MS = 1_000;
+/** Time allowed for an election after all servers have started, even in a remote city. */
+const ELECTION_MS = 2_000;
+
+export const bootClock: Drill = {
+  name: 'boot-clock',
+  hypothesis: ({ leading, second }) =>
+    `After a power cut, ${leading} starts with a clock that is 40 days ahead, and ${second} stays down. Booking resumes by the slower clock, and no hold expires early.`,
+  ...DEFAULT_SETUP,
+  faults: (durationMs, { zones, leading, second }) => {
+    const atMs = Math.round(durationMs / 4);
+    return [
+      ...zones.map((zone) => ({
+        atMs,
+        forMs: zone === second ? POWER_CUT_MS + Math.round(durationMs / 3) : POWER_CUT_MS,
+        what: { kind: 'crash', at: { zone } } as const,
+      })),
+      between(durationMs, 1 / 4, 3 / 4, {
+        kind: 'clock jump',
+        at: { zone: leading },
+        ms: 40 * DAY_MS,
+      }),
+    ];
+  },
+  unfit: (roles) => needsThreeZones(roles) ?? needsThreeServers(roles),
+  bounds: { longestGapMs: POWER_CUT_MS + ELECTION_MS },
+  notLive: 'real processes on one machine have one clock',
+};
