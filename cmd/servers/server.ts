@@ -4,6 +4,7 @@ import { EvenkeelError } from '../../server/core/error.ts';
 import type { LogLine } from '../../server/core/log-line.ts';
 import { ServerProcess } from '../../server/node/process/server-process.ts';
 import { loadConfig } from '../../server/system/config/config.ts';
+import { asDiskFull } from '../../server/system/files/no-space.ts';
 import { createLogger } from '../../server/system/text/logger.ts';
 import { guardWallClock } from '../../server/system/wall-clock.ts';
 import { EXIT_FAILED, EXIT_SUPERSEDED } from '../../tools/terminal/exit.ts';
@@ -41,7 +42,8 @@ async function run({ config: file, supervised, ...settings }: Flags): Promise<vo
   // Silence grpc-js, whose log lines are not JSON and quote callers' input. Its failures are also
   // thrown or reported.
   setLogVerbosity(logVerbosity.NONE);
-  const fatal = (error: Error): never => {
+  const fatal = (cause: Error): never => {
+    const error = asDiskFull(cause);
     // An expected error's message is enough. For any other error, include the stack.
     const text = error instanceof EvenkeelError ? error.message : (error.stack ?? error.message);
     log('error', 'stopping at once', { error: text });
@@ -62,7 +64,7 @@ async function run({ config: file, supervised, ...settings }: Flags): Promise<vo
   guardWallClock(config.limits.clockJumpSeconds * 1_000, log);
   const server = await ServerProcess.start(config, log, fatal).catch((error: Error) => {
     if (isSuperseded(error)) fatal(error);
-    throw error;
+    throw asDiskFull(error);
   });
   isOpening = false;
   // An uncaught exception also means a broken invariant. The handler is set only now, because

@@ -49,6 +49,7 @@ export type ToStorage =
  * - `failed`: the unit's file can't be opened, written or synced, so all its later commits fail.
  * - `corrupt`: the thread found corruption. The reply to the current request follows.
  * - `locked`: another program has locked the unit's file, and its commits wait until `unlocked`.
+ * - `full`: the disk is full, and the unit's commits wait until `unlocked`.
  */
 export type FromStorage =
   | {
@@ -59,4 +60,4 @@ export type FromStorage =
     }
   | { readonly kind: 'postponed'; readonly id: number; readonly error?: string }
   | { readonly kind: 'failed' | 'corrupt'; readonly unit: number; readonly error: string }
-  | { readonly kind: 'locked' | 'unlocked' | 'closed'; readonly unit: number };
+  | { readonly kind: 'locked' | 'full' | 'unlocked' | 'closed'; readonly unit: number };

@@ -44,8 +44,8 @@ interface OpenUnit {
   /** The error after which the file can't be written any more, or null. */
   failure: Error | null;
   /**
-   * Non-null while another program has locked the unit's SQLite file. If the lock lasts a second,
-   * `timer` logs a warning and sets `isLogged`.
+   * Non-null while another program has locked the unit's SQLite file, or the disk is full. If that
+   * lasts a second, `timer` logs a warning and sets `isLogged`.
    */
   lock: { readonly timer: NodeJS.Timeout; isLogged: boolean } | null;
 }
@@ -322,7 +322,8 @@ export class StorageThread {
         this.#units.get(message.unit)?.books.recordCorruption(message.error);
         break;
       case 'locked':
-        this.#locked(message.unit);
+      case 'full':
+        this.#locked(message.unit, message.kind);
         break;
       case 'unlocked':
         this.#unlocked(message.unit);
@@ -333,13 +334,16 @@ export class StorageThread {
     }
   }
 
-  #locked(unit: number): void {
+  #locked(unit: number, cause: 'locked' | 'full'): void {
     const open = this.#units.get(unit);
     if (open === undefined) return;
     const { file } = open.books;
     const timer = setTimeout(() => {
       if (open.lock !== null) open.lock.isLogged = true;
-      const text = `another program has locked ${file}, so the books of unit ${unit} wait; end its transaction`;
+      const text =
+        cause === 'full'
+          ? `the disk of ${file} is full, so the books of unit ${unit} wait; free some space`
+          : `another program has locked ${file}, so the books of unit ${unit} wait; end its transaction`;
       this.#log('warn', text, { unit });
     }, LOCK_MS);
     open.lock = { timer: timer.unref(), isLogged: false };

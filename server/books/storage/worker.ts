@@ -1,5 +1,6 @@
 import { parentPort, workerData } from 'node:worker_threads';
 import type { WriteBatch } from '../../../ledger/write-batch.ts';
+import { isWriteRefused, NO_SPACE_RETRY_MS } from '../../system/files/no-space.ts';
 import { workInBackground } from '../../system/priority.ts';
 import { isCorruption } from '../file/corruption.ts';
 import { switchGeneration, syncWal } from '../file/generation.ts';
@@ -29,14 +30,14 @@ port.on('message', (message: ToStorage) => {
 });
 
 /**
- * The waiting messages of each unit whose file another program has locked. Other units continue
- * meanwhile.
+ * The waiting messages of each unit whose file is locked by another program, or has no space to
+ * grow. Other units continue meanwhile.
  */
 const queues = new Map<number, ToStorage[]>();
 
 /**
- * Handles a unit's messages in order. If one finds the file locked by another program, it and the
- * rest are queued and retried.
+ * Handles a unit's messages in order. If one finds the file locked by another program, or the
+ * disk full, it and the rest are queued and retried.
  */
 function work(unit: number, messages: ToStorage[]): void {
   const wasWaiting = queues.delete(unit);
@@ -44,24 +45,30 @@ function work(unit: number, messages: ToStorage[]): void {
     try {
       handle(message);
     } catch (error) {
-      if (!(error instanceof BooksLocked)) throw error;
+      if (!mustWait(error)) throw error;
+      const isFull = isWriteRefused(error);
       const queue = messages.slice(i);
       queues.set(unit, queue);
-      if (!wasWaiting) post({ kind: 'locked', unit });
-      setTimeout(() => {
-        // The unit may have been closed in the meantime.
-        if (queues.get(unit) === queue) work(unit, queue);
-      }, LOCK_POLL_MS);
+      if (!wasWaiting) post({ kind: isFull ? 'full' : 'locked', unit });
+      setTimeout(
+        () => {
+          // The unit may have been closed in the meantime.
+          if (queues.get(unit) === queue) work(unit, queue);
+        },
+        isFull ? NO_SPACE_RETRY_MS : LOCK_POLL_MS,
+      );
       return;
     }
   }
   if (wasWaiting) post({ kind: 'unlocked', unit });
 }
 
-/**
- * Executes one message. Throws `BooksLocked` if another program holds a lock that it needs, and the
- * message can then be retried.
- */
+/** Whether a message has failed on another program's lock or a full disk, and can be retried. */
+function mustWait(error: unknown): boolean {
+  return error instanceof BooksLocked || isWriteRefused(error);
+}
+
+/** Executes one message. Throws an error for which `mustWait` is true if it is to be retried. */
 function handle(message: ToStorage): void {
   switch (message.kind) {
     case 'open':
@@ -103,7 +110,7 @@ function open(unit: number, file: string): void {
       for (const other of writers.values()) other.shareCache(2 * writers.size);
     }
   } catch (error) {
-    if (error instanceof BooksLocked) throw error;
+    if (mustWait(error)) throw error;
     if (!postIfCorrupt(unit, error)) post({ kind: 'failed', unit, error: describe(error) });
   }
 }
@@ -116,7 +123,7 @@ function commit(unit: number, id: number, batch: WriteBatch): void {
     writer.commit(batch);
     if (throttle !== null) waitAsSlow(throttle, performance.now() - startMs);
   } catch (error) {
-    if (error instanceof BooksLocked) throw error;
+    if (mustWait(error)) throw error;
     for (const rows of [batch.balances, batch.notes, batch.transfers, batch.events]) freeRows(rows);
     post({ kind: 'done', id, error: describe(error), isCorrupt: postIfCorrupt(unit, error) });
     return;
@@ -157,7 +164,8 @@ function keepUpWal(unit: number, writer: BooksWriter): void {
   try {
     writer.keepUpWal();
   } catch (error) {
-    if (!postIfCorrupt(unit, error))
+    // On a full disk the commits stay in the WAL, and a later checkpoint copies them.
+    if (!isWriteRefused(error) && !postIfCorrupt(unit, error))
       post({ kind: 'failed', unit, error: `checkpoint: ${describe(error)}` });
   }
 }
@@ -181,7 +189,7 @@ function scrub(unit: number, id: number): void {
     const isDone = writers.get(unit)?.emptyWal() === true;
     post(isDone ? { kind: 'done', id, error: null } : { kind: 'postponed', id });
   } catch (error) {
-    if (postIfCorrupt(unit, error)) post({ kind: 'postponed', id });
+    if (isWriteRefused(error) || postIfCorrupt(unit, error)) post({ kind: 'postponed', id });
     else post({ kind: 'done', id, error: `checkpoint: ${describe(error)}` });
   }
 }
@@ -197,7 +205,7 @@ function install({ id, unit, file, generation }: ToStorage & { kind: 'install' }
     switchGeneration(file, generation);
     open(unit, file);
   } catch (error) {
-    if (error instanceof BooksLocked) throw error;
+    if (mustWait(error)) throw error;
     post({ kind: 'done', id, error: describe(error) });
     return;
   }

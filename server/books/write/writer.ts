@@ -94,8 +94,8 @@ export class BooksWriter {
   }
 
   /**
-   * Writes a batch in one transaction, so nothing is written if it throws. The batch's buffers may
-   * be overwritten, so it can be retried only after `BooksLocked`.
+   * Writes a batch in one transaction, so nothing is written if it throws. The batch is not
+   * changed, so it can be retried after `BooksLocked` or a full disk.
    */
   commit(batch: WriteBatch): void {
     assertWriteBatch(batch, this.#unit);
@@ -187,7 +187,7 @@ export class BooksWriter {
     assertDenseHandles(batch, stored);
     this.#balances ??= new BalanceBlocks(this.#database);
     this.#balances.put(batch.balances, stored);
-    this.#bulk.putAccounts(batch.accounts);
+    this.#bulk.putAccounts(batch.accounts.slice());
     const sum = appendTransfers(this.#database, batch.transfers);
     const transferCount = meta.transferCount + batch.transfers.length / TRANSFER_ROW_WORDS;
     const indexes = new BulkIndexes(this.#database, this.#sizes, this.runsPinnedBelow);

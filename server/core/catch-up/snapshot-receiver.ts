@@ -125,7 +125,7 @@ export class SnapshotReceiver {
   tick(): void {
     const isDiskFull = this.#options.isDiskFull();
     for (const snapshot of this.#incoming.values()) {
-      // Continuing would fill the disk completely, and the next log write would end the process. A
+      // Continuing would fill the disk completely, and the next log write would have to wait. A
       // complete snapshot may go on, because it replaces the current books and so frees space.
       if (isDiskFull && !snapshot.isWhole) snapshot.end('given up', 'the disk is full');
       else snapshot.tick();

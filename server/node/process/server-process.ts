@@ -252,6 +252,7 @@ export class ServerProcess {
     this.#disk = new NodeDisk(join(folder.path, 'log'), { reserveBytes, log }, this.#flushThread);
     this.#latency = new Latency(config.limits.slowRequestMs, log);
     this.#disk.onSynced = this.#latency.syncs.add;
+    this.#disk.waitsForSpace = true;
     const epoch = randomInt(1, 2 ** 32);
     this.#peers = new ServerPeers({
       config,
@@ -485,6 +486,7 @@ export class ServerProcess {
     this.#flushThread.poll();
     this.#core.stop();
     this.#disk.stopCompressing();
+    this.#disk.waitsForSpace = false;
     // All writes must have finished before the next process takes the folder.
     while (this.#disk.busy) await sleep(POLL_MS);
     this.#disk.close();

@@ -17,6 +17,7 @@ import { type Disk, type DiskDone, DiskError, type DiskWrite } from '../../core/
 import { type CompressorOptions, SegmentCompressor } from './compressor.ts';
 import type { FlushThread } from './flush-thread.ts';
 import { freeFile } from './free-file.ts';
+import { isWriteRefused, NO_SPACE_RETRY_MS } from './no-space.ts';
 import { isDraft, OpenFile } from './open-file.ts';
 
 /** Maximum buffers in one `writev` on Linux (IOV_MAX). */
@@ -29,6 +30,8 @@ const CHUNKS_MAX = 1024;
 export class NodeDisk implements Disk {
   /** Receives the duration of each `writeAndSync`. */
   onSynced: (tookMs: number) => void = () => {};
+  /** Whether a write that finds the disk full waits for space, instead of failing. */
+  waitsForSpace = false;
   readonly #folder: string;
   readonly #folderFd: number;
   readonly #files = new Map<string, OpenFile>();
@@ -77,7 +80,7 @@ export class NodeDisk implements Disk {
   write(name: string, offset: number, chunks: readonly Uint8Array[], done: DiskDone): void {
     const file = this.#file(name, done);
     file?.enqueueChange((finished) =>
-      writeTo(file, [{ offset, chunks }], ending('write', name, finished, done)),
+      this.#write(file, [{ offset, chunks }], ending('write', name, finished, done)),
     );
   }
 
@@ -97,21 +100,22 @@ export class NodeDisk implements Disk {
           this.onSynced(tookMs());
           then(error);
         };
+      const flushInPool = (): void => {
+        const begunMs = performance.now();
+        const synced = timed(
+          ending('sync', name, finished, done),
+          () => performance.now() - begunMs,
+        );
+        this.#write(file, writes, (error) => {
+          if (error === null) this.#sync(file, synced);
+          else ending('write', name, finished, done)(error);
+        });
+      };
       const thread = canUseThread ? this.#thread : null;
-      if (
-        thread?.tryFlush(
-          file.fd,
-          writes,
-          timed(flushed, () => thread.tookMs),
-        ) === true
-      )
-        return;
-      const begunMs = performance.now();
-      const synced = timed(ending('sync', name, finished, done), () => performance.now() - begunMs);
-      writeTo(file, writes, (error) => {
-        if (error === null) this.#sync(file, synced);
-        else ending('write', name, finished, done)(error);
-      });
+      const ended = timed(flushed, () => thread!.tookMs);
+      const afterThread: DiskDone = (error) =>
+        error !== null && isWriteRefused(error) ? flushInPool() : ended(error);
+      if (thread?.tryFlush(file.fd, writes, afterThread) !== true) flushInPool();
     });
   }
 
@@ -168,6 +172,17 @@ export class NodeDisk implements Disk {
     for (const { fd } of this.#files.values()) closeSync(fd);
     this.#files.clear();
     closeSync(this.#folderFd);
+  }
+
+  /**
+   * Performs the writes, and with `waitsForSpace` repeats them until they fit. That is safe, because
+   * each has its offset, and nothing relies on them before the sync.
+   */
+  #write(file: OpenFile, writes: readonly DiskWrite[], done: DiskDone): void {
+    writeTo(file, writes, (error) => {
+      if (error === null || !this.waitsForSpace || !isWriteRefused(error)) done(error);
+      else setTimeout(() => this.#write(file, writes, done), NO_SPACE_RETRY_MS);
+    });
   }
 
   #sync(file: OpenFile, done: DiskDone): void {

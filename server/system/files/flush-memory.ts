@@ -47,6 +47,7 @@ export class FlushMemory {
     if (writes.length > WRITES_MAX || bytes > FLUSH_BYTES_MAX) return false;
     const fields = this.#fields;
     fields[Field.fd] = fd;
+    fields[Field.textBytes] = 0;
     fields[Field.writes] = writes.length;
     let end = 0;
     for (const [i, { offset, chunks }] of writes.entries()) {
@@ -85,7 +86,7 @@ export class FlushMemory {
     }
   }
 
-  /** The error message while the phase is `failed`. It is stored in place of the writes. */
+  /** The last flush's error message, or '' if it succeeded. It is stored in place of the writes. */
   get failure(): string {
     return this.#bytes.toString('utf8', 0, this.#fields[Field.textBytes]);
   }

@@ -101,7 +101,7 @@ export class FlushThread {
   readonly #check = (): void => {
     const phase = Atomics.load(this.#memory.phase, 0);
     if (phase === FlushPhase.requested) this.#await();
-    else this.#finish(phase === FlushPhase.idle ? null : new Error(this.#memory.failure));
+    else this.#finish(this.#memory.failure === '' ? null : new Error(this.#memory.failure));
   };
 
   #finish(error: Error | null): void {

@@ -1,6 +1,7 @@
 import { fdatasyncSync, writeSync } from 'node:fs';
 import { parentPort, workerData } from 'node:worker_threads';
 import { FlushMemory, FlushPhase } from './flush-memory.ts';
+import { isWriteRefused } from './no-space.ts';
 
 // The flush thread: sleeps until it gets log writes, then writes and syncs them. It keeps normal
 // priority, because clients wait for it.
@@ -15,14 +16,24 @@ try {
     while (Atomics.load(memory.phase, 0) !== FlushPhase.requested)
       Atomics.wait(memory.phase, 0, FlushPhase.idle);
     const begunMs = performance.now();
-    memory.forEachWrite(writeAll);
-    fdatasyncSync(memory.fd);
+    flush();
     memory.tookMs = performance.now() - begunMs;
     enter(FlushPhase.idle);
   }
 } catch (error) {
   memory.failure = (error as Error).message;
   enter(FlushPhase.failed);
+}
+
+/** Writes and syncs. A full disk fails only this flush, and any other error ends the thread. */
+function flush(): void {
+  try {
+    memory.forEachWrite(writeAll);
+    fdatasyncSync(memory.fd);
+  } catch (error) {
+    if (!isWriteRefused(error)) throw error;
+    memory.failure = (error as Error).message;
+  }
 }
 
 function writeAll(offset: number, bytes: Uint8Array): void {

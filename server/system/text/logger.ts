@@ -15,7 +15,8 @@ const TEXT_CHARS_MAX = 8_192;
 export function createLogger(server: string): LogLine {
   const logger = pino(
     { base: { server }, timestamp: pino.stdTimeFunctions.isoTime },
-    pino.destination({ dest: 2, sync: true }),
+    // If stderr is a file on a full disk, the lines stay buffered until a later one can be written.
+    pino.destination({ dest: 2, sync: true }).on('error', () => {}),
   );
   return (level, text, fields = {}) => {
     const shown = Object.entries(fields).map(([name, value]) => [
