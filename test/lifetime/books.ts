@@ -10,7 +10,7 @@ import type { Acknowledged } from './customers.ts';
 import type { Life } from './life.ts';
 import { STORE } from './office.ts';
 import { LEDGER } from './orders.ts';
-import { BUCKET, isUpgraded } from './servers.ts';
+import { BUCKET } from './servers.ts';
 import { coverInterest } from './spenders.ts';
 
 export const DAYS_MAX = 100;
@@ -112,8 +112,7 @@ export async function backUp(life: Life): Promise<string> {
     `backup ${locationOf(life)} --policy policy.txt`,
     keysOf(life),
   ];
-  const logs = isUpgraded(life) ? '--access-log' : '';
-  await office.type(`${backup} ${recipient} ${logs}`, { as: 'backup' });
+  await office.type(`${backup} ${recipient} --access-log`, { as: 'backup' });
   cuts.push(model.day);
   await office.type(`${backup} --verify ${identity}`);
   // A later policy may lack the servers that have signed this cut.

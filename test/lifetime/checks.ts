@@ -21,8 +21,7 @@ import { keysOf, unarchived } from './books.ts';
 import type { Customers } from './customers.ts';
 import type { Life } from './life.ts';
 import { LEDGER } from './orders.ts';
-import { isUpgraded } from './servers.ts';
-import { cosign, engageWitness } from './witness.ts';
+import { cosign } from './witness.ts';
 
 const RETRIES = 12;
 const NOT_POSTED = TransferFlag.pending | TransferFlag.voidPendingTransfer;
@@ -41,9 +40,7 @@ export async function checkAll(life: Life): Promise<void> {
   await Promise.all([checkArchived(life), checkErased(life)]);
 }
 
-/**
- * Promotions and restores keep rights, four eyes and the reservation, which comes with the upgrade.
- */
+/** Checks that rights, four eyes and the ledger's reservation survive promotions and restores. */
 async function checkProtection(life: Life): Promise<void> {
   const { office, customers, setting } = life;
   const { ledgers } = await customers.client.topology();
@@ -51,7 +48,7 @@ async function checkProtection(life: Life): Promise<void> {
   const ann = new EvenkeelClient({ addresses: office.addresses, tls: office.tlsOf('ann') });
   const { inForce, fourEyes } = await ann.grants().finally(() => ann.close());
   const rights = fourEyes ? 'four eyes' : inForce ? 'on' : 'off';
-  deepStrictEqual({ rights, isReserved }, { rights: setting.rights, isReserved: isUpgraded(life) });
+  deepStrictEqual({ rights, isReserved }, { rights: setting.rights, isReserved: true });
 }
 
 async function checkTransfers(life: Life): Promise<void> {
@@ -209,10 +206,8 @@ async function checkAudit(life: Life): Promise<void> {
   await savePolicy(life);
   const before = () => rmSync(office.path('bundle'), { recursive: true, force: true });
   await office.type(`audit export bundle ${since}`, { as: 'backup', before });
-  // A witness can't vouch for the succession of a cluster that it has never seen.
-  if (life.witness === null && isUpgraded(life) && !life.hasSucceeded) await engageWitness(life);
-  if (life.witness !== null) await cosign(life, '--bundle bundle -o seen.json');
-  const witnessed = life.witness === null ? '' : '--witnesses witnesses.txt --witnessed seen.json';
+  await cosign(life, '--bundle bundle -o seen.json');
+  const witnessed = '--witnesses witnesses.txt --witnessed seen.json';
   await office.once(`audit verify bundle --policy policy.txt ${since} ${former} ${witnessed}`);
   copyFileSync(office.path('bundle/epochs/checkpoint'), office.path('checkpoint'));
   copyFileSync(office.path('policy.txt'), office.path('audited-policy.txt'));

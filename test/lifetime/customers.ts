@@ -56,8 +56,8 @@ export class Customers {
   readonly blocked = new Set<bigint>();
   /** While days are open that have ended, nothing is booked that bears interest. */
   paysOnly = false;
-  /** Draws the orders that came with the upgrade. */
-  laterKinds: readonly (() => Order | null)[] = [];
+  /** Functions that draw further orders: overdrafts, and the careless writer's. */
+  moreKinds: readonly (() => Order | null)[] = [];
   client!: EvenkeelClient;
   /** The client of the careless writer. */
   cards!: EvenkeelClient;
@@ -189,7 +189,7 @@ export class Customers {
     const save = () => this.#save();
     const payments = [pay, pay, () => this.#hold(), () => this.#endHold()];
     const credit = [() => this.#borrow(), () => this.#repay(), () => this.#takeLoan()];
-    const others = [save, save, () => this.#payFee(), ...this.laterKinds];
+    const others = [save, save, () => this.#payFee(), ...this.moreKinds];
     const kinds = this.paysOnly ? payments : [...payments, ...credit, ...others];
     return this.random.pick(kinds)() ?? pay();
   }

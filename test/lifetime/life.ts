@@ -15,10 +15,6 @@ export interface LifeSetting {
   readonly hasBucket: boolean;
   readonly isEncrypted: boolean;
   readonly hasArbiter: boolean;
-  /**
-   * Number of spare units. The previous release supports none, so a run with any starts on this
-   * checkout.
-   */
   readonly spareUnits: number;
 }
 
@@ -49,6 +45,5 @@ export interface Life {
   feed: { readonly folder: string; readonly from: number; readonly flags: string };
   /** The auditor's checkpoint is of a cluster before this one. */
   hasSucceeded: boolean;
-  /** The previous release has no witnesses. */
-  witness: Litewitness | null;
+  readonly witness: Litewitness;
 }

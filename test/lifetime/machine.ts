@@ -3,7 +3,6 @@ import { once } from 'node:events';
 import { cpSync, mkdirSync, openSync, readFileSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { TOLERANT } from '../../server/system/config/testing/stalls.ts';
-import { EVENKEEL } from '../live/support/command.ts';
 import { fillDisk, mountDisk } from './disk.ts';
 
 /** As the systemd service has it. */
@@ -90,15 +89,14 @@ export class Machine {
   start(): void {
     this.#isEnabled = true;
     if (this.#process !== null) return;
-    const { root, number, program, onCrash } = this.options;
+    const { root, number, onCrash } = this.options;
     const [file, ...args] = [...this.command(), 'server', '--config', `${root}/etc/config.json`];
     const log = openSync(this.log, 'a');
-    // A life skips days on purpose. The previous release follows that anyway, and lacks the setting.
-    const clock = program === EVENKEEL && { EVENKEEL_LIMITS_CLOCK_JUMP_SECONDS: '0' };
     const env = {
       ...process.env,
       ...this.env,
-      ...clock,
+      // A life skips days on purpose.
+      EVENKEEL_LIMITS_CLOCK_JUMP_SECONDS: '0',
       EVENKEEL_CONSENSUS_STALL_MS: `${TOLERANT.stallMs}`,
     };
     this.#process = spawn(file!, args, { stdio: ['ignore', log, log], env });

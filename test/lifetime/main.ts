@@ -7,7 +7,6 @@ import { inspect, parseArgs } from 'node:util';
 import { parseDay } from '../../bank/index.ts';
 import { BankRandom } from '../../tools/migrate/generate/random.ts';
 import { parseWhole } from '../../tools/terminal/parse.ts';
-import { EVENKEEL } from '../live/support/command.ts';
 import { PREVIOUS_RELEASE, unpackRelease } from '../live/support/releases.ts';
 import { startS3 } from '../live/support/s3.ts';
 import { checkAll } from './checks.ts';
@@ -20,6 +19,7 @@ import { Model } from './model.ts';
 import { Office } from './office.ts';
 import { BUCKET, found, isUpgraded } from './servers.ts';
 import { drawStep, type LifeStep, stepNamed } from './steps.ts';
+import { engageWitness } from './witness.ts';
 
 interface Options {
   readonly seed: number;
@@ -112,16 +112,15 @@ async function begin(root: string, setting: LifeSetting, random: BankRandom): Pr
     Object.assign(process.env, await startS3(() => {}, BUCKET));
   const firstDay = parseDay('day', '2031-01-01') + random.integer(0, 365);
   await wakeOn(firstDay);
-  const program =
-    setting.spareUnits > 0 ? EVENKEEL : unpackRelease(PREVIOUS_RELEASE, join(root, 'previous'));
-  const office = new Office(root, program);
+  const office = new Office(root, unpackRelease(PREVIOUS_RELEASE, join(root, 'previous')));
   const model = new Model(firstDay);
   const life: Life = {
     ...{ setting, random, office, model, firstDay, onFailure: fail },
     // The number of orders depends on the timing, so they draw from a source of their own.
     customers: new Customers(office, model, new BankRandom(seed + 1)),
     ...{ machines: 0, clusters: 1, certifiedOn: firstDay, cuts: [], horizon: null },
-    ...{ blocks: new Map(), erased: new Set(), hasSucceeded: false, archived: null, witness: null },
+    ...{ blocks: new Map(), erased: new Set(), hasSucceeded: false, archived: null },
+    witness: await engageWitness(office),
     feed: { folder: 'lake-1', from: 0, flags: '' },
   };
   await found(life);

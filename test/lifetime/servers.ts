@@ -46,7 +46,7 @@ export async function found(life: Life): Promise<void> {
   await setArbiter(life);
   if (setting.rights === 'four eyes') await office.type('access enable --four-eyes', { as: 'ann' });
   await openBank(life);
-  if (isUpgraded(life)) await reserveLedger(life);
+  await reserveLedger(life);
   await customers.connect();
   await customers.open();
 }
@@ -121,7 +121,6 @@ export async function followServers(life: Life): Promise<void> {
     const { units, ruleVersion } = await customers.client.topology();
     return units.every((unit) => !unit.hasCopy || unit.ruleVersion === ruleVersion);
   });
-  await reserveLedger(life);
 }
 
 /**
@@ -132,7 +131,7 @@ async function reserveLedger({ office, customers, setting }: Life): Promise<void
   for (const name of BANKERS) await office.type(`access grant cert:${name} lender`, { as: 'ann' });
   await office.type('ledger reserve minibank', { as: 'ann' });
   const spending = () => spendersOrder(customers);
-  customers.laterKinds = [
+  customers.moreKinds = [
     ...[spending, spending, spending],
     () => carelessPayment(customers),
     () => (setting.rights === 'off' ? null : trespass(customers)),

@@ -53,8 +53,6 @@ function losing(name: string, salvages: boolean): LifeStep {
   return { ...step, weight: (life, taken) => step.weight(life, taken) / 2 };
 }
 
-const DAMAGING = rare('damage a disk', damageDisk, 25);
-const COSIGNING = rare('cosign', cosign, 2);
 const GROWING = rare('grow', grow, 15);
 
 const STEPS: readonly LifeStep[] = [
@@ -73,11 +71,11 @@ const STEPS: readonly LifeStep[] = [
     weight: (life) => (nextHorizon(life) !== undefined ? 6 : 0),
   },
   rare('replace a disk', replaceDisk, 10),
-  { ...DAMAGING, weight: (life, taken) => (isUpgraded(life) ? DAMAGING.weight(life, taken) : 0) },
+  rare('damage a disk', damageDisk, 25),
   rare('move a unit', moveUnit, 15),
   { ...GROWING, weight: (life, taken) => life.setting.spareUnits * GROWING.weight(life, taken) },
   rare('rotate audit keys', rotateAuditKeys, 3),
-  { ...COSIGNING, weight: (life, taken) => (life.witness ? COSIGNING.weight(life, taken) : 0) },
+  rare('cosign', cosign, 2),
   losing('lose a city', false),
   losing('lose a city and salvage', true),
   rare('restore', restore, 30),
