@@ -3,7 +3,7 @@ import type { Drill } from '../../sim/drills/drill.ts';
 import { DRILLS, drillsWith } from '../../sim/drills/index.ts';
 import { needsMajorityInOneCity, rolesOf } from '../../sim/drills/roles.ts';
 import { zoneLoss } from '../../sim/drills/zone-loss.ts';
-import { hasOlderRelease, type RunPlan } from '../../sim/plan/plan.ts';
+import type { RunPlan } from '../../sim/plan/plan.ts';
 import { clusterFacts } from '../../sim/report/cluster-text.ts';
 import { FIVE_ZONES } from '../../sim/world/topologies.ts';
 import type { PlanResult } from '../../tools/swarm/plan-child.ts';
@@ -80,11 +80,10 @@ function builtInPlan(drill: Drill, flags: PlanFlags): RunPlan {
     survive: drill.survives ?? 'zone',
     weights: drill.weights,
   };
-  // The older release has no spare units, and only a small cluster that has some can grow by one.
-  const older = hasOlderRelease(drillPlan(drill, {})) && { spareUnits: '0' };
+  // Only a small cluster that has spare units can grow by one.
   const { topology, units, spareUnits } = drill;
   const growing = spareUnits && { topology, units: `${units}`, spareUnits: `${spareUnits}` };
-  return drillPlan(drill, { ...flags, ...rateOf(drill), ...cities, ...older, ...growing });
+  return drillPlan(drill, { ...flags, ...rateOf(drill), ...cities, ...growing });
 }
 
 /** Returns the plans of all drills that apply to the user's cluster, and why the others don't. */

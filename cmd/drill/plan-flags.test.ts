@@ -52,9 +52,11 @@ it('aims a drill at the zone that leads the one busy unit, and names spare units
   const plan = drillPlan(drillOf('hot-account'), { seed: '1', spareUnits: '2' });
   expect(plan.faults).toMatchObject([{ what: { at: { zone: 'hz2' } } }]);
   expect(commandOf(plan)).toContain('--units 3 --spare-units 2 ');
-  expect(() => drillPlan(drillOf('rolling-upgrade'), { seed: '1', spareUnits: '2' })).toThrow(
-    'older release',
-  );
+});
+
+it('upgrades a cluster that has spare units', () => {
+  const plan = drillPlan(drillOf('rolling-upgrade'), { seed: '1', spareUnits: '2' });
+  expect(plan.spareUnits).toBe(2);
 });
 
 it('refuses to grow a cluster that has no spare unit', () => {

@@ -64,7 +64,13 @@ describe.each([
   ['three cities', CITIES, 'fra', 'promotion', 'it is for two cities'],
   ['five zones', FIVE, 'fra1', 'move-unit', 'fra1 has no second server'],
   ['one unit', ONE_UNIT, 'osl2', 'grow', 'spare ones'],
-  ['spare units', configOf(NORWAY, { spareUnits: 3 }), 'osl2', 'rolling-upgrade', 'older release'],
+  [
+    'spare units',
+    configOf(NORWAY, { spareUnits: 3 }),
+    'osl2',
+    'arbiter-far-city-lost',
+    'names no arbiter',
+  ],
 ])('a cluster of %s', (_, config, leading, unfit, why) => {
   it('loses the zone that leads most, and has its zone names in the report', async () => {
     const report = run(await plan('zone-loss', config));

@@ -28,7 +28,6 @@ export const rollingUpgrade: Drill = {
       const at = (share: number) => (i + share) / steps.length;
       return between(durationMs, at(0.2), at(0.2 + DOWN), what);
     }),
-  unfit: ({ topology }) => (topology.spareUnits ? 'the older release has no spare units' : null),
   bounds: {
     availability: AVAILABILITY,
     answeredWithin2s: 1,

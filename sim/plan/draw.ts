@@ -9,7 +9,7 @@ import { drawBootClock } from './draw-boot-clock.ts';
 import { DEPOSED_MS, drawPromotion, drawRuleChanges, drawSplits } from './draw-cities.ts';
 import { drawFaults } from './draw-faults.ts';
 import { isAdminOp } from './faults.ts';
-import { hasOlderRelease, type LoadPlan, type RunPlan, type TimedFault } from './plan.ts';
+import type { LoadPlan, RunPlan, TimedFault } from './plan.ts';
 import { DAMAGE, unsurvivable } from './survivable.ts';
 
 /**
@@ -122,7 +122,7 @@ export function withoutNotes(plan: RunPlan): RunPlan {
  */
 function withSpareUnits(plan: RunPlan): RunPlan {
   const random = new Random(plan.seed, 'spare units');
-  if (plan.units === 1 || hasOlderRelease(plan) || !random.chance(SPARE_SHARE)) return plan;
+  if (plan.units === 1 || !random.chance(SPARE_SHARE)) return plan;
   const spareUnits = random.pick([plan.units - 1, 1 + random.below(plan.units - 1)]);
   if (plan.load.contended === true || random.chance(0.5)) return { ...plan, spareUnits };
   return { ...plan, spareUnits, load: { ...plan.load, spareRests: random.pick([0.5, 0.9]) } };

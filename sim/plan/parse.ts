@@ -6,7 +6,7 @@ import { BOUNDS } from './bounds.ts';
 import { clusterOf, clusterProblems, ruleProblem, TOPOLOGY_SPEC } from './cluster.ts';
 import { PlanError } from './error.ts';
 import { COPIES, FAULT, FAULT_KINDS, isAdminOp, needsArbiter, SHARE } from './faults.ts';
-import { hasOlderRelease, type LoadPlan, type RunPlan, type TimedFault } from './plan.ts';
+import type { LoadPlan, RunPlan, TimedFault } from './plan.ts';
 import { adminOpProblem, directionProblem, targetProblem, zoneProblem } from './targets.ts';
 
 /** Maximum number of units in a plan, as in a real cluster. */
@@ -167,8 +167,6 @@ export function planProblems(checked: RunPlan): string[] {
     );
   if ((checked.spareUnits ?? 0) >= checked.units)
     problems.push('spareUnits: it must be below "units", which counts them too');
-  if (checked.spareUnits !== undefined && hasOlderRelease(checked))
-    problems.push('spareUnits: the older release of an upgrade or a downgrade has none');
   if (checked.arbiter && checked.survives === undefined)
     problems.push('arbiter: it needs commits in two cities, "survives": "city"');
   if (checked.arbiter && checked.topology === FIVE_ZONES)
