@@ -66,6 +66,11 @@ groups:
         labels: { severity: page }
         annotations:
           summary: "The replica of unit {{ $labels.unit }} on {{ $labels.instance }} differs from its leader"
+      - alert: EvenkeelHistoryDiverged
+        expr: evenkeel_history_diverged == 1
+        labels: { severity: page }
+        annotations:
+          summary: "{{ $labels.instance }} and server {{ $labels.peer }} have committed different entries; acknowledged transfers may be lost, and can be salvaged"
       - alert: EvenkeelBooksCorrupt
         expr: max_over_time(evenkeel_unit_books_corrupt[1h]) == 1
         labels: { severity: ticket }

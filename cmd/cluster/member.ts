@@ -6,6 +6,7 @@ import { printOut, table, toJson } from '../../tools/terminal/show.ts';
 import { asList } from '../options/list.ts';
 import { type ChangeFlags, MOVE_TIMEOUT_SECONDS, parseServerId, withChange } from './change.ts';
 import { type ConnectionFlags, withClient, withConnection } from './connect.ts';
+import { register as readmit } from './member-readmit.ts';
 import { register as replace } from './member-replace.ts';
 import { checkAllKnowCertNames, replicaSummary, unitsBehind } from './new-member.ts';
 import { queryServer } from './query-servers.ts';
@@ -52,6 +53,7 @@ export function register(program: Command): void {
     withClient(flags, (client) => remove(client, ids, flags)),
   );
   replace(member);
+  readmit(member);
   withConnection(asList(member.command('list'))).action((flags: ConnectionFlags) =>
     withClient(flags, (client) => list(client, flags)),
   );

@@ -57,6 +57,11 @@ export const CLUSTER_HELP: Readonly<Record<string, HelpText>> = {
     'Give the addresses of a server that has lost its disk to a new server. Run it on that machine, with the new disk mounted. If it is interrupted, run it again.',
     "member replace 3 --config /etc/evenkeel/config.json --start 'systemctl start evenkeel'",
   ],
+  'member readmit': [
+    'let a refused server rejoin with the data that it has',
+    'Declare the data folder of a server that exits with disk_replaced to be the real one. Use it if a clone has taken its place, or if most servers were restored from snapshots. Run it on that machine, and then start the server. It needs no other server, and the server keeps its books.',
+    'member readmit 2 --config /etc/evenkeel/config.json',
+  ],
   'member list': [
     'list the servers',
     'List the servers with their zone and addresses, and the number of units in which each votes, stands by or is still catching up.',

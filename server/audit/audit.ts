@@ -65,7 +65,15 @@ export interface AuditView extends LogProgress {
 
 type Core = Pick<
   Server,
-  'units' | 'unit' | 'registry' | 'gateway' | 'changes' | 'isCutOff' | 'health' | 'version'
+  | 'units'
+  | 'unit'
+  | 'registry'
+  | 'gateway'
+  | 'changes'
+  | 'isCutOff'
+  | 'health'
+  | 'history'
+  | 'version'
 >;
 
 /**
@@ -138,7 +146,9 @@ export class Audit {
     this.#repairs = new Repairs(core, this.thread, (unit) => this.#keeping(unit).length > 0);
     this.#calls = calls;
     this.#others = () =>
-      serversOf(config, core.registry.topology).filter(({ id }) => id !== server);
+      core.history.isQuarantined
+        ? []
+        : serversOf(config, core.registry.topology).filter(({ id }) => id !== server);
     const holds = (id: number, number: number) => keepsLog(core.registry.topology, id, number);
     this.#rounds = new SigningRounds({
       zone,
@@ -172,7 +182,7 @@ export class Audit {
       others: this.#others,
       holds,
       calls: this.#calls,
-      keep: (note) => this.thread.ask('keep', [note]),
+      keep: (note) => this.keep([note]),
       log,
     });
     // A server that is not yet a member would be refused, which would fill the access logs.
@@ -294,6 +304,14 @@ export class Audit {
       } else this.#core.unit(log)?.writeBackNow();
     }
     return this.thread.ask('cosign', heads);
+  }
+
+  /**
+   * Stores checkpoints that other servers have signed. A server in quarantine ignores them, because
+   * they would outvote its audit log, which is evidence of the history that was lost.
+   */
+  async keep(notes: string[]): Promise<void> {
+    if (!this.#core.history.isQuarantined) await this.thread.ask('keep', notes);
   }
 
   /**

@@ -635,6 +635,14 @@ export const CLOCK_AGREE_MS = 100;
  */
 export const CLOCK_READING_AGE_MS_MAX = 5_000;
 
+/** Number of its latest starts that a server remembers, and presents to its peers. */
+export const INCARNATIONS_MAX = 64;
+/**
+ * Maximum number of units whose histories two servers compare in a handshake: those with the newest
+ * transfers. More would not fit the handshake's 16 KiB.
+ */
+export const LOG_TIPS_MAX = 48;
+
 /** Interval at which the disk's free space is checked. */
 export const DISK_CHECK_MS = 1_000;
 /**

@@ -1,5 +1,5 @@
 import type { ServerId } from '../../consensus/types.ts';
-import { World } from '../world/world.ts';
+import { World, type WorldOptions } from '../world/world.ts';
 import { pollUntil } from './run-until.ts';
 import { ScenarioLoad } from './scenario-load.ts';
 
@@ -7,11 +7,12 @@ import { ScenarioLoad } from './scenario-load.ts';
  * Starts a simulated cluster of 3 servers, and runs it until servers 1 and 2 each lead half of the
  * units. Returns it with a load that is ready to start, its log lines and helpers to run it.
  */
-export function startedWorld(seed: number, units: number) {
+export function startedWorld(seed: number, units: number, more: Pick<WorldOptions, 'server'> = {}) {
   const lines: { timeUs: number; server: ServerId; text: string }[] = [];
   const world = new World({
     seed,
     units,
+    ...more,
     log: (timeUs, server, _level, text) => lines.push({ timeUs, server, text }),
   });
   /**

@@ -1,9 +1,9 @@
 import type { Entry, ServerId } from '../../consensus/types.ts';
 import type { EntryResults } from '../../ledger/machine/machine.ts';
 import type { ArbiterHost, ArbiterRecord, Bucket } from '../../server/core/arbiter/records.ts';
-import type { Books } from '../../server/core/books/books.ts';
 import { AdmissionQueues } from '../../server/core/gateway/admission-queues.ts';
 import type { Gateway } from '../../server/core/gateway/api.ts';
+import type { ServerHistory } from '../../server/core/history/incarnations.ts';
 import { ADMISSION_POLL_MS } from '../../server/core/limits.ts';
 import { LOG_FORMAT_VERSION, Log, LogError } from '../../server/core/log/log.ts';
 import { messageProblem } from '../../server/core/peers/message-problem.ts';
@@ -44,6 +44,10 @@ const ARCHIVE_TICKS = [1, 3, 10, 25];
  * Maximum number of skipped ticks whose CPU cost one tick is charged with: a heartbeat interval.
  */
 const TICKS_AT_ONCE_MAX = 10;
+/** Interval, in ticks, at which a server stores what it has seen of its peers. */
+const HISTORIES_TICKS = 50;
+/** Added to the process ids of a second machine with a server's id, to keep them apart. */
+const TWIN_PROCESSES = 1_000_000;
 /** Initial time of all simulated wall clocks: 2026-01-01T00:00:00Z, in ns since the Unix epoch. */
 export const WALL_START_NS = 1_767_225_600_000_000_000n;
 
@@ -123,6 +127,12 @@ export class Host {
   #options: HostOptions;
   readonly disk: SimDisk;
   readonly #books = new Map<number, SimulatedBooks>();
+  /** The content of the data folder's file of histories. */
+  #histories: ReadonlyMap<ServerId, ServerHistory> = new Map();
+  /** Whether an operator has run `member readmit` since the last start. */
+  isReadmitted = false;
+  /** Whether the data folder comes from a snapshot, and so may lack what the server has promised. */
+  isRestored = false;
   /**
    * Process generation, incremented at every start and exit, so that a dead process's events are
    * ignored.
@@ -271,6 +281,14 @@ export class Host {
       random: () => random.next(),
       randomWords: (length) => Uint32Array.from({ length }, () => random.next()),
       epoch: this.#process,
+      histories: {
+        stored: this.#histories,
+        isReadmitted: this.isReadmitted,
+        save: (histories) => {
+          this.#histories = new Map(histories);
+          this.isReadmitted = false;
+        },
+      },
       openBooks: (unit) => this.#openBooks(unit),
       hasBooks: (unit) => this.#books.has(unit),
       removeBooks: (unit, done) =>
@@ -339,9 +357,14 @@ export class Host {
   /** Ends the process cleanly. Throws if any I/O is in progress. */
   exit(): void {
     if (!this.isIdle) throw new Error(`server ${this.id} still has work under way`);
+    this.#saveHistories();
     this.#server?.stop();
     this.#processEnded();
     for (const books of this.#books.values()) books.crash('kept');
+  }
+
+  #saveHistories(): void {
+    if (this.#server !== null) this.#histories = new Map(this.#server.history.histories);
   }
 
   #processEnded(): void {
@@ -388,6 +411,30 @@ export class Host {
     return () => this.disk.restoreFrom(copy);
   }
 
+  /** Returns an empty second machine with this one's configuration, which no check observes. */
+  twin(send: HostOptions['send']): Host {
+    const { applied: _, deleted: __, ...options } = this.#options;
+    const ignore = (): void => {};
+    const twin = new Host({ ...options, send, log: ignore, fatal: ignore, promoted: ignore });
+    twin.release = this.release;
+    twin.#process = this.#process + TWIN_PROCESSES;
+    return twin;
+  }
+
+  /**
+   * Replaces this stopped server's data folder by a snapshot of the volume of `source`, which may be
+   * running. As after a power cut, `random` decides which unsynced writes the log keeps.
+   */
+  copyFolder(source: Host, random: Random): void {
+    const disk = source.disk.fork(() => {});
+    disk.cutPower((options) => random.below(options));
+    this.disk.restoreFrom(disk);
+    this.#histories = source.#histories;
+    this.isRestored = true;
+    this.loseBooks();
+    for (const [unit, books] of source.#books) this.#openBooks(unit).copyFrom(books);
+  }
+
   /** Opens the log on a copy of the disk, as a process that started now would see it. */
   readLog(): Log {
     return this.#openLog(this.disk.fork(() => {}));
@@ -400,6 +447,7 @@ export class Host {
   foundCluster(clusterId: string, topology: Topology, fill: (log: Log) => void): void {
     const server = { ...this.#options.server, clusterId, topology, founders: [this.id] };
     this.#options = { ...this.#options, server };
+    this.#histories = new Map();
     // `evenkeel promote` syncs the books before it writes the log, so no power cut undoes their
     // commits.
     for (const books of this.#books.values()) books.crash('kept');
@@ -657,6 +705,7 @@ export class Host {
       this.counts.ticks += 1;
       this.#ticksSkipped = Math.min(this.#ticksSkipped + 1, TICKS_AT_ONCE_MAX);
       this.#archive();
+      if (this.counts.ticks % HISTORIES_TICKS === 0) this.#saveHistories();
       if (this.checksBooks) this.#checkBooks();
       const threads = this.#threads;
       if (this.#server?.isTickDue === true) {
@@ -760,7 +809,7 @@ export class Host {
     });
   }
 
-  #openBooks(unit: number): Books {
+  #openBooks(unit: number): SimulatedBooks {
     let books = this.#books.get(unit);
     if (books === undefined) {
       const schedule = (bytes: number, done: () => void) => {

@@ -19,6 +19,7 @@ import { SimBucket } from './bucket.ts';
 import { CpuCores } from './cores.ts';
 import type { SimCosts } from './costs.ts';
 import type { CrashChooser } from './disk-file.ts';
+import { Handshakes } from './handshakes.ts';
 import { type CostModel, Host } from './host.ts';
 import { type LinkModel, Network } from './network.ts';
 import { Random } from './random.ts';
@@ -151,11 +152,7 @@ export class World {
   onRejected: (server: ServerId) => void = (server) => {
     throw new Error(`server ${server} is refused by its peers, and its disk was sound`);
   };
-  /**
-   * Pairs `"from to"` whose frames are dropped, because `from` came back with a shorter log than it
-   * had reported to `to`.
-   */
-  readonly #refused = new Set<string>();
+  readonly #handshakes: Handshakes;
 
   constructor(options: WorldOptions) {
     const { seed, leaderWeights = [1, 1, 0], later = [] } = options;
@@ -166,6 +163,7 @@ export class World {
       (unit) => this.#hosts.find(({ server }) => server?.unit(unit))?.books.get(unit)?.tables,
     );
     this.scheduler = new Scheduler(new Random(seed, 'same-time order'));
+    this.#handshakes = new Handshakes(this.scheduler, (host, by) => this.#reject(host, by));
     this.#topology = {
       zones:
         options.zones ?? ZONES.map((zone, i) => ({ ...zone, leaderWeight: leaderWeights[i]! })),
@@ -183,7 +181,7 @@ export class World {
       link: (from, to) => this.#link(from, to),
       deliver: (from, to, frame) => {
         if (this.#areApart(from, to)) this.#fenceOnContact(from, to);
-        else if (!this.#refused.has(`${from} ${to}`)) this.host(to).receive(from, frame);
+        else this.#deliver(this.host(from), this.host(to), frame);
       },
       isUp: (server) => this.host(server).server !== null,
       broken: (from, to) => this.reconnect(from, to),
@@ -317,7 +315,7 @@ export class World {
   #fenceOnContact(from: ServerId, to: ServerId): void {
     if (to !== this.#successor || this.host(to).server === null) return;
     this.scheduler.after(this.#link(to, from).delayUs, `server ${from} is told`, () => {
-      if (!this.#isCut(from, to) && !this.host(from).isPaused) this.#fence(from);
+      if (!this.isCut(from, to) && !this.host(from).isPaused) this.#fence(from);
     });
   }
 
@@ -358,7 +356,7 @@ export class World {
     for (const peer of this.#peersOf(id)) {
       const seenUs = DOWN_SEEN_HOPS * this.#link(id, peer.id).delayUs;
       this.scheduler.after(seenUs, `server ${peer.id} sees ${id} down`, () => {
-        if (this.host(id).server === null && !this.#isCut(id, peer.id)) peer.serverDown(id);
+        if (this.host(id).server === null && !this.isCut(id, peer.id)) peer.serverDown(id);
       });
     }
   }
@@ -378,7 +376,25 @@ export class World {
       throw error;
     }
     this.#options.watch?.started(this.host(id));
-    for (const peer of this.#peersOf(id)) this.#handshake(id, peer.id);
+    // A real server dials all peers before it takes part, and these then recheck their silent ones.
+    for (const peer of this.reachablePeersOf(id)) this.#handshakes.admits(this.host(id), peer);
+    for (const from of this.machines)
+      for (const to of this.machines) this.#handshakes.expire(from.id, to.id);
+  }
+
+  /** Returns the peers that would answer a handshake of server `id` now. */
+  reachablePeersOf(id: ServerId): Host[] {
+    return this.#peersOf(id).filter(
+      (peer) => peer.server !== null && !peer.isPaused && !this.isCut(id, peer.id),
+    );
+  }
+
+  /**
+   * Creates a second machine with the configuration of server `id`, outside the cluster's network
+   * and checks. Its frames go to `send`.
+   */
+  twinOf(id: ServerId, send: (to: ServerId, frame: readonly PeerMessage[]) => void): Host {
+    return this.host(id).twin((_from, to, _lane, frame) => send(to, frame));
   }
 
   /**
@@ -486,29 +502,24 @@ export class World {
     for (const [from, to] of [[a, b] as const, [b, a] as const]) {
       if (this.host(to).server === null) this.host(from).serverDown(to);
       else this.host(from).serverReconnected(to);
-      this.#handshake(from, to);
+      this.#handshakes.expire(from, to);
     }
   }
 
-  /**
-   * Simulates the peer handshake. If server `id` has a shorter log than it once reported to the
-   * peer, it has lost acknowledged entries: the peer refuses it, and its process ends, as in
-   * production.
-   */
-  #handshake(id: ServerId, peerId: ServerId): void {
-    const { server } = this.host(id);
-    const peer = this.host(peerId);
-    if (server === null || this.#isCut(id, peerId)) return;
-    const { epoch } = this.host(id);
-    peer.whenResumed((heard) => {
-      if (!heard.hasOlderLog(id, epoch, server.logEnd)) return;
-      this.#refused.add(`${id} ${peerId}`);
-      const replyUs = 2 * this.#link(id, peerId).delayUs;
-      this.scheduler.after(replyUs, `server ${id} is refused by ${peerId}`, () => {
-        if (this.host(id).server !== server) return;
-        this.kill(id);
-        this.onRejected(id);
-      });
+  #deliver(from: Host, to: Host, frame: readonly PeerMessage[]): void {
+    to.whenResumed(() => {
+      if (this.#handshakes.admits(from, to)) to.receive(from.id, frame);
+    });
+  }
+
+  /** Ends the process of a server of which the peer `by` has seen a later state. */
+  #reject(host: Host, by: ServerId): void {
+    const { id, server } = host;
+    const replyUs = 2 * this.#link(id, by).delayUs;
+    this.scheduler.after(replyUs, `server ${id} is refused by ${by}`, () => {
+      if (host.server !== server) return;
+      this.kill(id);
+      this.onRejected(id);
     });
   }
 
@@ -516,7 +527,7 @@ export class World {
    * Whether the link is cut in either direction. Neither server can then notice that the other has
    * died.
    */
-  #isCut(a: ServerId, b: ServerId): boolean {
+  isCut(a: ServerId, b: ServerId): boolean {
     return this.network.faults(a, b).cut || this.network.faults(b, a).cut;
   }
 

@@ -79,6 +79,8 @@ export const FormerFile = {
 const SET_ASIDE = [
   'peer-disks.json',
   'peer-logs.json',
+  'histories.json',
+  'refused',
   'signed-sizes',
   'audit/other-cosigners.txt',
 ];

@@ -14,7 +14,7 @@ import { TOPOLOGY } from '../services/testing/harness.ts';
 import { METRICS, type MetricSources, metricsText } from './metrics.ts';
 
 const [UNIT] = TOPOLOGY.units;
-const peer = { isFit: true, rttMs: 1, clockOffsetMs: 0, logEnd: 0 };
+const peer = { isFit: true, rttMs: 1, clockOffsetMs: 0 };
 const latency = new Latency();
 const request = {
   arrivedMs: 0,
@@ -28,6 +28,7 @@ latency.record('Ledger/SubmitTransfers', '', request, 4);
 
 const FIGURES: MetricSources = {
   latency,
+  divergedPeers: [3],
   accessLog: { problem: 'the disk is full', usedRatio: 0.25 },
   corruptions: { books: 2, audit: 0, log: 1 },
   checks: [{ unit: 1, checkedMs: 1_800_000_000_500 }],
@@ -140,6 +141,9 @@ it('a scrape reports the server itself', async () => {
     'evenkeel_peer_heard{peer="1"} 1',
     'evenkeel_peer_heard{peer="3"} 0',
     'evenkeel_peer_heard{peer="4"} 0',
+    'evenkeel_history_diverged{peer="1"} 0',
+    'evenkeel_history_diverged{peer="3"} 1',
+    'evenkeel_history_diverged{peer="4"} 0',
     'evenkeel_time_until_full_seconds{resource="disk"} 172800',
   ]);
 });

@@ -19,6 +19,8 @@ import type { BacklogReport } from './day-backlog.ts';
 export interface MetricSources {
   readonly topology: GetTopologyResponse;
   readonly peers: HealthView['peers'];
+  /** Ids of the peers whose committed entries contradict this server's. */
+  readonly divergedPeers: readonly number[];
   /**
    * The number and total size of the requests that the gateway has accepted and not yet answered.
    */
@@ -333,6 +335,15 @@ export const METRICS = {
           const isHeard = peers.some((one) => one.server === id && one.heardMsAgo <= HEARD_MS);
           return [Number(isHeard), id];
         }),
+  },
+  evenkeel_history_diverged: {
+    type: 'gauge',
+    help: '1 if this server and the peer have committed different entries, so that acknowledged transfers may be lost.',
+    label: 'peer',
+    samples: ({ topology, divergedPeers }) =>
+      topology.servers
+        .filter(({ id }) => id !== topology.serverId)
+        .map(({ id }) => [Number(divergedPeers.includes(id)), id]),
   },
   evenkeel_time_until_full_seconds: {
     type: 'gauge',

@@ -225,6 +225,23 @@ const SCENES: Readonly<Record<string, readonly Scene[]>> = {
       sounds: [],
     },
   ],
+  EvenkeelHistoryDiverged: [
+    {
+      what: 'a peer with another history',
+      series: { [`evenkeel_history_diverged{${a},peer="2"}`]: '1' },
+      sounds: [
+        [
+          { ...AT_A, peer: '2', ...PAGE },
+          'a and server 2 have committed different entries; acknowledged transfers may be lost, and can be salvaged',
+        ],
+      ],
+    },
+    {
+      what: 'one history',
+      series: { [`evenkeel_history_diverged{${a},peer="2"}`]: '0' },
+      sounds: [],
+    },
+  ],
   EvenkeelBooksDiffer: [
     {
       what: 'a replica with other books',

@@ -65,7 +65,7 @@ export function auditHandlers(deps: ServiceDeps) {
       return { entries: [...entries], generations: [...generations], hasNews };
     }),
     KeepCheckpoints: handle(method.keepCheckpoints, async ({ notes }) => {
-      await auditOf(deps).thread.ask('keep', notes);
+      await auditOf(deps).keep(notes);
       return {};
     }),
   };

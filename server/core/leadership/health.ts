@@ -32,11 +32,6 @@ export interface HealthView {
     readonly isFit: boolean;
     readonly rttMs: number | null;
     readonly clockOffsetMs: number | null;
-    /**
-     * The position up to which the peer's write-ahead log is durable, as a number that never
-     * decreases.
-     */
-    readonly logEnd: number;
   }[];
 }
 
@@ -121,10 +116,6 @@ export class Health {
     return this.#peers.stillUntilMs(peers, sinceMs);
   }
 
-  hasOlderLog(peer: ServerId, epoch: number, logEnd: number): boolean {
-    return this.#peers.hasOlderLog(peer, epoch, logEnd);
-  }
-
   /** Marks a peer as unreachable because its process has ended. */
   processEnded(peer: ServerId): void {
     this.#peers.processEnded(peer);
@@ -136,13 +127,12 @@ export class Health {
       problem: this.problem,
       stallMs: this.stallMs,
       clockErrorMs: this.#peers.reportedClockErrorMs(nowMs),
-      peers: this.#peers.all.map(({ server, heardMs, rttMs, clockOffsetMs, logEnd }) => ({
+      peers: this.#peers.all.map(({ server, heardMs, rttMs, clockOffsetMs }) => ({
         server,
         heardMsAgo: nowMs - heardMs,
         isFit: this.#peers.isFit(server, nowMs),
         rttMs,
         clockOffsetMs,
-        logEnd,
       })),
     };
   }

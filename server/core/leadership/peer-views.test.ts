@@ -32,17 +32,6 @@ function peersWith(...offsetsMs: number[]): PeerViews {
   return peers;
 }
 
-it('a restarted peer with a shorter log than it had reported has an older copy of its disk', () => {
-  const peers = new PeerViews();
-  expect(peers.hasOlderLog(2, 1, 5)).toBe(false);
-  peers.heard(2, answer(0, { logEnd: 90 }), NOW_MS, WALL_MS);
-  peers.heard(2, answer(0, { logEnd: 70 }), NOW_MS, WALL_MS);
-  expect(peers.hasOlderLog(2, 1, 5)).toBe(false);
-  expect(peers.hasOlderLog(2, 7, 89)).toBe(true);
-  expect(peers.hasOlderLog(2, 7, 90)).toBe(false);
-  expect(peers.hasOlderLog(2, 7, 0)).toBe(false);
-});
-
 it('a peer is in touch for as long as it answers, however slowly, and no longer', () => {
   const peers = new PeerViews();
   expect(peers.isInTouch(2, NOW_MS)).toBe(false);

@@ -85,16 +85,6 @@ export class PeerViews {
   }
 
   /**
-   * Whether a restarted peer (`epoch` identifies its process) reports a shorter log than its
-   * previous process did. Its disk was then restored from an older copy, and it has lost votes and
-   * entries. A `logEnd` of 0 doesn't count: that peer knows of its loss.
-   */
-  hasOlderLog(peer: ServerId, epoch: number, logEnd: number): boolean {
-    const view = this.#view(peer);
-    return view !== undefined && view.epoch !== epoch && logEnd !== 0 && logEnd < view.logEnd;
-  }
-
-  /**
    * Returns the latest time up to which heartbeats show that none of `peers` has written to its log
    * since `sinceMs`. Nothing new was committed in that period, so commit indexes polled at
    * `sinceMs` were still current. Returns `sinceMs` if a log has grown, or nothing later is known.

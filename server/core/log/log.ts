@@ -66,6 +66,11 @@ export class Log {
    * intact prefix, and units that may be missing entries are `recovering`.
    */
   readonly corruption: LogError | null;
+  /**
+   * The position (`durableEnd`) that the log had reached before this process opened it, including
+   * records that have since become corrupt. 0 if that is unknown.
+   */
+  readonly endAtOpen: number;
   readonly #disk: Disk;
   readonly #contents: LogContents;
   readonly #buffer: WriteBuffer;
@@ -125,6 +130,10 @@ export class Log {
       beginsSegment: lost || tailRewrite !== null,
       uncertain: lost ? uncertain : null,
     });
+    const { markedEnd } = recovered;
+    const lastEnd = markedEnd ?? { ...end, ...torn?.end };
+    const isEndKnown = markedEnd !== null || (!lost && this.recovering.length === 0);
+    this.endAtOpen = isEndKnown ? Math.max(numberOf(lastEnd), numberOf(end)) : 0;
     this.#cache = new EntryCache(options.cacheBytes);
     this.#remover = new SegmentRemover(disk, contents.segments, unused, (error) =>
       this.#writer.fail(error),
@@ -240,6 +249,21 @@ export class Log {
    */
   confirmLoss(unitId: number): void {
     this.unit(unitId).recovering = true;
+    this.#votesChanged = true;
+  }
+
+  /**
+   * Marks every replica as possibly missing any number of acknowledged entries, as after a
+   * rollback. Each then catches up before it votes, unless no leader appears for some seconds. Call
+   * it before the Raft groups are created.
+   */
+  markAllUnconfirmed(): void {
+    const ends = this.#contents.units().map((unit) => ({
+      unit: unit.id,
+      term: unit.hardState().term,
+      index: Number.MAX_SAFE_INTEGER,
+    }));
+    markUnconfirmed(this.#contents, ends);
     this.#votesChanged = true;
   }
 

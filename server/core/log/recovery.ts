@@ -59,6 +59,8 @@ export interface RecoveredLog {
    * nothing is corrupt.
    */
   readonly ends: readonly (readonly UnitEnd[])[] | null;
+  /** After corruption: where the newest flush ended. Null whenever `ends` is. */
+  readonly markedEnd: LogOffset | null;
 }
 
 interface ReadSegments extends SegmentResult {
@@ -115,6 +117,8 @@ export function recoverLog(
   const { contents, end, tailRewrite, uncertain } = read;
   const newestSegment = numbers.at(-1) ?? 0;
   const all = [...numbers, ...unfinished];
+  const ends =
+    corruption === null || newestSegment < reached.segment ? null : endsOfNewest(disk, numbers);
   return {
     contents,
     tail: tailAt(disk, tailRewrite?.after ?? end),
@@ -126,8 +130,8 @@ export function recoverLog(
     newestSegment,
     highestFile: Math.max(all.at(-1) ?? 0, reached.segment),
     unused: all.filter((number) => !kept.includes(number)),
-    ends:
-      corruption === null || newestSegment < reached.segment ? null : endsOfNewest(disk, numbers),
+    ends,
+    markedEnd: ends === null ? null : markedEndOf(disk, newestSegment),
   };
 }
 
@@ -135,6 +139,11 @@ function shortOf({ segment, offset }: LogOffset, end: LogEnd): LogError | null {
   if (end.segment > segment || (end.segment === segment && end.offset >= offset)) return null;
   const what = end.segment === 0 ? 'all segments are missing' : 'the log ends before this place';
   return corruptLog(segmentName(segment), offset, what);
+}
+
+function markedEndOf(disk: Disk, segment: number): LogOffset {
+  const markers = slotsOf(disk, segment).filter((slot) => typeof slot === 'object');
+  return { segment, offset: Math.max(...markers.map(({ end }) => end.offset)) };
 }
 
 function slotsOf(disk: Disk, segment: number): MarkerSlots {

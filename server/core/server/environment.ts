@@ -1,6 +1,7 @@
 import type { ServerId } from '../../../consensus/types.ts';
 import type { ArbiterHost } from '../arbiter/records.ts';
 import type { Disk } from '../disk.ts';
+import type { HistoryStore } from '../history/history-guard.ts';
 import type { PeerMessage } from '../peers/messages.ts';
 import type { UnitEnvironment } from '../unit/environment.ts';
 
@@ -16,6 +17,11 @@ export interface Environment extends UnitEnvironment {
    * absent, the server never reads one.
    */
   readonly arbiter?: ArbiterHost;
+  /**
+   * Storage for what the server knows of its own starts and of its peers' logs. Without it, both
+   * are forgotten when the process ends.
+   */
+  readonly histories?: HistoryStore;
   hasBooks(unit: number): boolean;
   /**
    * Deletes all the unit's files on this server except the log, including a partly received

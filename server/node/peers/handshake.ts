@@ -32,6 +32,8 @@ export interface PeerHello {
   readonly notice?: string;
   /** The highest cluster version that the sender supports. Releases up to 0.3.0 omit it. */
   readonly ruleVersion?: number;
+  /** The sender's `HistoryClaim`, as JSON. Releases up to 0.5.0 omit it. */
+  readonly history?: string | undefined;
 }
 
 /** The receiver's response that accepts a peer stream's handshake (hello). */
@@ -42,6 +44,11 @@ export interface PeerWelcome {
    * The highest protocol version that both servers support. The sender must use it on this stream.
    */
   readonly protocolVersion: number;
+  /**
+   * The receiver's `HistoryClaim` and its findings about the sender's, as JSON. They may rule out
+   * the stream after all. Releases up to 0.5.0 omit it.
+   */
+  readonly history?: string | undefined;
 }
 
 /** What this server checks a peer's handshake (hello) against. */
@@ -57,8 +64,8 @@ export interface HelloRules {
   /** Returns a known peer's id and zone, or undefined for an unknown id. */
   peerOf(id: ServerId): LinkServer | undefined;
   /**
-   * Returns a refusal if the peer comes with another disk or a shorter log than before, or its disk
-   * can't be recorded. Null means accepted.
+   * Returns a refusal if the peer comes with another disk than before, or its disk can't be
+   * recorded. Null means accepted.
    */
   diskRefusal(hello: PeerHello): HelloRefusal | null;
 }
@@ -161,6 +168,7 @@ export function encodeHello(hello: PeerHello): Uint8Array {
   writer.uint32(80).uint32(hello.protocol.max);
   if (hello.notice !== undefined) writer.uint32(90).string(hello.notice);
   if (hello.ruleVersion !== undefined) writer.uint32(96).uint32(hello.ruleVersion);
+  if (hello.history !== undefined) writer.uint32(106).string(hello.history);
   return writer.ldelim().finish();
 }
 
@@ -181,7 +189,7 @@ export function decodeHello(frame: Uint8Array): PeerHello {
   let lane: Lane | null = null;
   let min = 0;
   let max = 0;
-  const optional: { notice?: string; ruleVersion?: number } = {};
+  const optional: { notice?: string; ruleVersion?: number; history?: string } = {};
   readSoleMessage(frame, (field, reader) => {
     if (field === 10) hello.clusterId = reader.string();
     else if (field === 16) hello.serverId = reader.uint32();
@@ -197,6 +205,7 @@ export function decodeHello(frame: Uint8Array): PeerHello {
     } else if (field === 80) max = reader.uint32();
     else if (field === 90) optional.notice = reader.string();
     else if (field === 96) optional.ruleVersion = reader.uint32();
+    else if (field === 106) optional.history = reader.string();
     else reader.skipType(field & 7);
   });
   if (lane === null) throw new Error('the hello names no peer stream');
@@ -209,18 +218,21 @@ export function encodeWelcome(welcome: PeerWelcome): Uint8Array {
   writer.uint32(8).uint32(welcome.serverId);
   writer.uint32(16).uint64(welcome.epoch);
   writer.uint32(24).uint32(welcome.protocolVersion);
+  if (welcome.history !== undefined) writer.uint32(34).string(welcome.history);
   return writer.ldelim().finish();
 }
 
 export function decodeWelcome(frame: Uint8Array): PeerWelcome {
   const welcome = { serverId: 0, epoch: 0, protocolVersion: 0 };
+  const optional: { history?: string } = {};
   readSoleMessage(frame, (field, reader) => {
     if (field === 8) welcome.serverId = reader.uint32();
     else if (field === 16) welcome.epoch = Number(reader.uint64());
     else if (field === 24) welcome.protocolVersion = reader.uint32();
+    else if (field === 34) optional.history = reader.string();
     else reader.skipType(field & 7);
   });
-  return welcome;
+  return { ...welcome, ...optional };
 }
 
 const END_TAG = 18;

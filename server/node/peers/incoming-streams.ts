@@ -15,6 +15,7 @@ import {
   type PeerHello,
   unknownServer,
 } from './handshake.ts';
+import type { HistoryHandshake } from './history-handshake.ts';
 import type { IncomingCall, RemoteEnd } from './incoming-call.ts';
 import { REFUSALS_LOGGED_MAX, STREAM_CALLS_MAX } from './limits.ts';
 import type { PeerVersions } from './peer-versions.ts';
@@ -23,11 +24,12 @@ export interface IncomingStreamsOptions extends HelloRules {
   readonly epoch: number;
   readonly log: LogLine;
   readonly versions: PeerVersions;
+  readonly history?: Pick<HistoryHandshake, 'answer'>;
   peerOf(id: ServerId): (LinkServer & { readonly certName: string }) | undefined;
   /** Called for each valid message from a peer. An exception from it ends the process. */
   receive(from: ServerId, message: PeerMessage): void;
   /** Called when a peer's handshake is accepted, which shows that its process is alive. */
-  onHello(from: ServerId): void;
+  onHello(from: ServerId, epoch: number): void;
   /** Called when a peer's handshake is refused because its release is too old. */
   onTooOld(from: ServerId): void;
   /**
@@ -69,8 +71,17 @@ export class IncomingStreams {
     this.#calls.clear();
   }
 
+  /** Ends a peer's streams, so that it must repeat its handshakes. */
+  closeFrom(peer: ServerId): void {
+    replace(this.#callsOf(peer));
+  }
+
+  #callsOf(peer: ServerId): AcceptedCall[] {
+    const calls = [...this.#calls.values()].flat();
+    return calls.filter(({ call, hello }) => hello.serverId === peer && !call.isOver);
+  }
+
   #handshake(call: IncomingCall, first: Uint8Array): void {
-    const { self, epoch, protocol } = this.#options;
     let hello: PeerHello;
     try {
       hello = decodeHello(first);
@@ -97,6 +108,31 @@ export class IncomingStreams {
       this.#options.onTooOld(hello.serverId);
       return;
     }
+    this.#checkHistory(call, hello);
+  }
+
+  /**
+   * Concludes a valid handshake. A peer whose history is not accepted still gets a welcome, from
+   * which it learns whether it must exit, but its stream ends at once.
+   */
+  #checkHistory(call: IncomingCall, hello: PeerHello): void {
+    const { self, epoch, protocol, history } = this.#options;
+    const hasOther = this.#callsOf(hello.serverId).some((one) => one.hello.epoch !== hello.epoch);
+    const answer = history?.answer(hello, hasOther);
+    if (answer !== undefined && 'text' in answer) {
+      this.#refuse(call, hello, answer);
+      return;
+    }
+    const protocolVersion = commonVersion(hello.protocol, protocol)!;
+    call.welcome(
+      encodeWelcome({ serverId: self, epoch, protocolVersion, history: answer?.history }),
+    );
+    if (answer?.isAccepted === false)
+      this.#refuse(call, hello, { text: 'the caller is a clone, was restored, or has diverged' });
+    else this.#register(call, hello);
+  }
+
+  #register(call: IncomingCall, hello: PeerHello): void {
     const key = `${hello.serverId}/${hello.lane}`;
     const before = (this.#calls.get(key) ?? []).filter((one) => !one.call.isOver);
     const kept = before
@@ -105,14 +141,12 @@ export class IncomingStreams {
     replace(before.filter((one) => !kept.includes(one)));
     const accepted: AcceptedCall = { call, hello };
     this.#calls.set(key, [...kept, accepted]);
-    const decoder = new FrameDecoder(hello.serverId, self);
+    const decoder = new FrameDecoder(hello.serverId, this.#options.self);
     call.onMessage = (frame) => {
       if (kept.length > 0) replace(kept.splice(0));
       this.#deliver(accepted, decoder, frame);
     };
-    const protocolVersion = commonVersion(hello.protocol, protocol)!;
-    call.welcome(encodeWelcome({ serverId: self, epoch, protocolVersion }));
-    this.#options.onHello(hello.serverId);
+    this.#options.onHello(hello.serverId, hello.epoch);
   }
 
   /**

@@ -73,6 +73,11 @@ export const BACKOFF_MS_MAX = 500;
  * Timeout of a TCP connection attempt to a peer. Its expiry does not prove that the peer is dead.
  */
 export const CONNECT_MS_MAX = 1_000;
+/**
+ * How long a starting server stays out after a peer has reported another process with its id. It
+ * spans several attempts to connect, each of which renews it while that process runs.
+ */
+export const DUPLICATE_HOLD_MS = 1_500;
 /** Timeout for a peer's response to the handshake. */
 export const WELCOME_MS_MAX = 2_000;
 

@@ -7,6 +7,7 @@ import { isSilent, type LinkRule, type LinkServer, linkOf } from '../../system/n
 import type { ServerTls } from '../../system/tls/server-tls.ts';
 import { DueTimer } from './due-timer.ts';
 import { encodeHello, type HelloRules, type PeerHello } from './handshake.ts';
+import type { HistoryHandshake } from './history-handshake.ts';
 import { IncomingStreams } from './incoming-streams.ts';
 import { BULK_QUEUE_BYTES_MAX, CONTROL_QUEUE_BYTES_MAX } from './limits.ts';
 import { OutgoingStream, type StreamStats } from './outgoing-stream.ts';
@@ -28,6 +29,8 @@ export interface PeerLinksOptions extends Omit<HelloRules, 'peerOf'> {
   readonly disk: string;
   /** Returns the position up to which this server's write-ahead log is durable. */
   logEnd(): number;
+  /** The check for rollbacks, clones and diverged histories in each handshake. */
+  readonly history?: Pick<HistoryHandshake, 'claim' | 'answer' | 'refusalOf'>;
   /** All servers of the cluster except this one. */
   readonly peers: readonly PeerEndpoint[];
   /** This server's TLS credentials, or null if it runs without TLS. */
@@ -54,6 +57,8 @@ export interface PeerLinksOptions extends Omit<HelloRules, 'peerOf'> {
    * restart or lost connection.
    */
   onPeerUp?(id: ServerId): void;
+  /** Called at the first accepted handshake of each of a peer's processes. */
+  onPeerStarted?(id: ServerId): void;
   /**
    * Called when a peer refuses this server for having another disk or a shorter log than before.
    * This process must exit.
@@ -84,6 +89,8 @@ interface Peer extends PeerEndpoint {
    * dialled.
    */
   isReplaced: boolean;
+  /** The id of the peer's process whose handshake was last accepted, or 0. */
+  epoch: number;
 }
 
 /**
@@ -116,10 +123,8 @@ export class PeerLinks {
       ...options,
       peerOf: (id) => this.#peers.get(id),
       versions: this.#versions,
-      onHello: (from) => this.#heard(from),
-      onTooOld: (from) => {
-        for (const lane of Object.values(this.#peers.get(from)!.lanes)) lane.reconnect();
-      },
+      onHello: (from, epoch) => this.#heard(from, epoch),
+      onTooOld: (from) => this.reconnect(from),
     });
     this.#listener = new PeerListener(options.tls, (call) => this.#incoming.accept(call));
     this.#rules = options.links ?? [];
@@ -166,12 +171,15 @@ export class PeerLinks {
     for (const peer of this.#peers.values()) this.#startPeer(peer);
   }
 
-  /**
-   * Whether the first attempt to reach each peer has succeeded or failed. Meaningful only after
-   * `start`.
-   */
+  /** Whether `start` was called, and the first attempt to reach each peer has succeeded or failed. */
   get hasTriedAll(): boolean {
-    return ![...this.#peers.values()].some(({ lanes }) => lanes.control.isUntried);
+    return this.#started && ![...this.#peers.values()].some(({ lanes }) => lanes.control.isUntried);
+  }
+
+  /** Closes all streams to and from a peer, so that both sides repeat their handshakes. */
+  reconnect(id: ServerId): void {
+    this.#incoming.closeFrom(id);
+    for (const lane of Object.values(this.#peers.get(id)?.lanes ?? {})) lane.reconnect();
   }
 
   #startPeer({ lanes, isReplaced }: Peer): void {
@@ -258,8 +266,15 @@ export class PeerLinks {
         peer: endpoint,
         tls: options.tls,
         hello: () =>
-          encodeHello({ ...options, serverId: options.self, lane, logEnd: options.logEnd() }),
-        refusalOf: (welcome) => this.#versions.refusalOf(welcome),
+          encodeHello({
+            ...options,
+            serverId: options.self,
+            lane,
+            logEnd: options.logEnd(),
+            history: options.history?.claim(lane),
+          }),
+        refusalOf: (welcome) =>
+          this.#versions.refusalOf(welcome) ?? options.history?.refusalOf(welcome) ?? null,
         queueBytesMax: lane === 'control' ? CONTROL_QUEUE_BYTES_MAX : bulkBytesMax,
         nowMs,
         idleMs: () => performance.nodeTiming.idleTime,
@@ -274,7 +289,7 @@ export class PeerLinks {
       });
     };
     const lanes = { control: lane('control'), bulk: lane('bulk') };
-    return { ...endpoint, state: 'unknown', isCut: false, isReplaced: false, lanes };
+    return { ...endpoint, state: 'unknown', isCut: false, isReplaced: false, epoch: 0, lanes };
   }
 
   #opened(id: ServerId, lane: Lane): void {
@@ -289,9 +304,12 @@ export class PeerLinks {
     if (lane === 'control' && peer.state === 'up') peer.state = 'unknown';
   }
 
-  #heard(id: ServerId): void {
+  #heard(id: ServerId, epoch: number): void {
     const peer = this.#peers.get(id)!;
     if (peer.state === 'down') peer.state = 'unknown';
+    if (peer.epoch === epoch) return;
+    peer.epoch = epoch;
+    this.#options.onPeerStarted?.(id);
   }
 
   #refused(id: ServerId): void {

@@ -24,6 +24,7 @@ function server() {
   const core = {
     registry: { ...replica(0), topology: { units: 2, servers: [{ id: SELF }] }, isRemoved: false },
     units: [replica(1), replica(2)] as const,
+    history: { isQuarantined: false },
     isDiskSpent: false,
     isCutOff: false,
     recovering: [] as { unit: number }[],
@@ -81,6 +82,10 @@ const lose = (core: Core, placement: object) => {
 it.each<[string | null, (core: Core) => unknown]>([
   ['this server was removed from the cluster', (core) => (core.registry.isRemoved = true)],
   ['the disk is full, so this server accepts no log entries', (core) => (core.isDiskSpent = true)],
+  [
+    'history_diverged: this server holds entries that the cluster has lost',
+    (core) => (core.history.isQuarantined = true),
+  ],
   ['this server reaches no other zone', (core) => (core.isCutOff = true)],
   ['unit 2 lacks entries, because the log is corrupt', (core) => core.recovering.push({ unit: 2 })],
   ['unit 2 has no leader yet, 1 of 2 have', (core) => (core.units[1].group.leader = 0)],

@@ -17,9 +17,18 @@ export const CONFIRM_MS = 1_000;
  */
 export const IDLE_DEFER_MS = 2_500;
 
+const QUARANTINED = 'history_diverged: this server holds entries that the cluster has lost';
+
 export type ReadinessCore = Pick<
   Server,
-  'registry' | 'units' | 'isDiskSpent' | 'isCutOff' | 'recovering' | 'standbysOf' | 'stillUntilMs'
+  | 'registry'
+  | 'history'
+  | 'units'
+  | 'isDiskSpent'
+  | 'isCutOff'
+  | 'recovering'
+  | 'standbysOf'
+  | 'stillUntilMs'
 >;
 
 /**
@@ -52,7 +61,8 @@ export class Readiness {
    * units have a leader and are initialized. It drives the gRPC health service.
    */
   whyNotServing(): string | null {
-    const { registry, isDiskSpent } = this.#core;
+    const { registry, history, isDiskSpent } = this.#core;
+    if (history.isQuarantined) return QUARANTINED;
     // Confirming access rights takes a log entry, which a full disk can't store. Such a server
     // grants no roles, but must finish starting, so that `status` can report the disk.
     if (registry.topology === null || !(this.#authority.isKnown || isDiskSpent)) {
@@ -78,7 +88,8 @@ export class Readiness {
    * replicas are intact and caught up.
    */
   whyNotReady(nowMs: number): string | null {
-    const { registry, isCutOff, isDiskSpent, recovering } = this.#core;
+    const { registry, history, isCutOff, isDiskSpent, recovering } = this.#core;
+    if (history.isQuarantined) return QUARANTINED;
     if (registry.isRemoved) return 'this server was removed from the cluster';
     if (isDiskSpent) return 'the disk is full, so this server accepts no log entries';
     if (isCutOff) return 'this server reaches no other zone';

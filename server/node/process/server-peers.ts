@@ -7,11 +7,12 @@ import type { Server } from '../../core/server/server.ts';
 import type { Topology } from '../../core/topology.ts';
 import type { ServerConfig } from '../../system/config/config.ts';
 import type { DataFolder } from '../../system/files/data-folder.ts';
+import { markRefused } from '../../system/files/refused-folder.ts';
 import { isSilent, linkOf } from '../../system/net/emulation.ts';
 import type { ServerTls } from '../../system/tls/server-tls.ts';
-import { type HelloRefusal, otherDiskRefusal, type PeerHello } from '../peers/handshake.ts';
+import { HistoryFile } from '../peers/history-file.ts';
+import { HistoryHandshake } from '../peers/history-handshake.ts';
 import { KnownDisks } from '../peers/known-disks.ts';
-import { KnownLogs } from '../peers/known-logs.ts';
 import { PeerLinks } from '../peers/links.ts';
 import { deliverNotice } from '../promotion/deliver-notice.ts';
 import { type FenceOptions, PromotionFence } from '../promotion/fence.ts';
@@ -45,16 +46,19 @@ export interface ServerPeersOptions {
 export class ServerPeers {
   readonly links: PeerLinks;
   readonly fence: PromotionFence;
+  readonly historyFile: HistoryFile;
   readonly #options: ServerPeersOptions;
   readonly #removed = new RemovedServers();
-  readonly #knownLogs: KnownLogs;
+  readonly #history: HistoryHandshake;
   readonly #notices: NoticeSender;
   #knownTopology: Topology | null = null;
   #members: readonly NamedServer[];
+  /** Whether every reachable peer has had its chance to refuse this process. */
+  #isAdmitted = false;
 
   /**
    * Number of files found corrupt at startup, among those in which this server remembers its peers'
-   * disk ids and log positions.
+   * disk ids and histories.
    */
   corruptions = 0;
   readonly #logCorruption: LogLine = (...line) => {
@@ -65,12 +69,17 @@ export class ServerPeers {
   constructor(options: ServerPeersOptions) {
     this.#options = options;
     this.#members = namedServers(options.config, null);
-    this.#knownLogs = new KnownLogs(options.folder.path, this.#logCorruption);
     this.#notices = new NoticeSender(
       (address, notice) => deliverNotice(address, notice, options.tls),
       options.log,
     );
-    const { config, core } = options;
+    const { config, core, folder, fatal } = options;
+    this.historyFile = new HistoryFile(folder.path, this.#logCorruption);
+    this.#history = new HistoryHandshake({
+      self: config.server,
+      core,
+      onRolledBack: (by) => fatal(markRefused(folder.path, config.server, by)),
+    });
     this.fence = new PromotionFence({
       ...options,
       predecessors: () => core().registry.formers,
@@ -91,6 +100,19 @@ export class ServerPeers {
     return this.#members;
   }
 
+  send(to: ServerId, message: PeerMessage): void {
+    if (this.#takesPart()) this.links.send(to, message);
+  }
+
+  /**
+   * Whether messages may pass between the core and the peers. A new process first tries all peers,
+   * because it could otherwise vote with one before another reveals that it was rolled back.
+   */
+  #takesPart(): boolean {
+    this.#isAdmitted ||= this.links.hasTriedAll && !this.#history.isDuplicate;
+    return this.#isAdmitted && !this.#options.core().history.isQuarantined;
+  }
+
   /**
    * Adds links to the servers that are new in the cluster registry. A removed server stays
    * connected until another takes its address, because it may not know of its removal yet.
@@ -107,11 +129,10 @@ export class ServerPeers {
   }
 
   /**
-   * Periodic upkeep, to be called every few seconds: saves the peers' log positions, notifies the
-   * servers of superseded clusters, and updates which removed servers are ignored.
+   * Periodic upkeep, to be called every few seconds: notifies the servers of superseded clusters,
+   * and updates which removed servers are ignored.
    */
   poll(): void {
-    void this.recordLogs();
     this.notifyPredecessors();
     // Without TLS, ignoring a removed server is pointless, because it could claim any other id.
     if (this.#options.tls === null) return;
@@ -130,8 +151,9 @@ export class ServerPeers {
     this.#notices.poll(this.#options.core().registry.formers, inUse, Date.now());
   }
 
-  recordLogs(): Promise<void> {
-    return this.#knownLogs.record(this.#options.core().health.peers);
+  /** Stores what this server has seen of its peers, so that it outlives the process. */
+  saveHistories(): Promise<void> {
+    return this.historyFile.saveInBackground(this.#options.core().history.histories);
   }
 
   #createLinks(): PeerLinks {
@@ -149,15 +171,15 @@ export class ServerPeers {
       // Use the founders that the data folder recorded at the first start, because the
       // configuration may have changed.
       founders: [...folder.founders].sort((a, b) => a - b),
-      diskRefusal: (hello) =>
-        knownDisks.refusalOf(hello.serverId, hello.disk) ?? this.#olderLogRefusal(hello),
+      diskRefusal: (hello) => knownDisks.refusalOf(hello.serverId, hello.disk),
+      history: this.#history,
       logEnd: () => core().logEnd,
       peers: peersAmong(this.#members, self),
       tls,
       links,
       bulkQueueBytesMax: limits.peerQueueBytes,
       receive: (from, message) => {
-        if (!this.#removed.has(from)) this.#options.receive(from, message);
+        if (this.#takesPart() && !this.#removed.has(from)) this.#options.receive(from, message);
       },
       onPeerDown: (id) => input(() => core().serverDown(id)),
       onDisowned: (by, reason) =>
@@ -168,18 +190,20 @@ export class ServerPeers {
           ),
         ),
       onPeerUp: (id) => input(() => core().serverReconnected(id)),
+      onPeerStarted: (id) => this.#recheckSilentPeers(id),
       fence: this.fence,
       log,
     });
   }
 
-  #olderLogRefusal({ serverId, epoch, logEnd }: PeerHello): HelloRefusal | null {
-    const hasOlder =
-      this.#options.core().hasOlderLog(serverId, epoch, logEnd) ||
-      this.#knownLogs.hasOlder(serverId, logEnd);
-    if (!hasOlder) return null;
-    return otherDiskRefusal(
-      `server ${serverId} has a shorter log than it reported before: its folder was restored from an older backup, and its later votes and acknowledged entries are lost. Move the folder's content elsewhere, and add it under a new id with 'evenkeel member replace ${serverId}'`,
-    );
+  /**
+   * Makes silent peers repeat their handshake after a server has restarted. That server may have
+   * been rolled back in a way that only they can tell, and their connections may outlive a
+   * partition.
+   */
+  #recheckSilentPeers(restarted: ServerId): void {
+    if (!this.#isAdmitted) return;
+    for (const { id } of this.links.stats())
+      if (id !== restarted && !this.#options.core().isInTouch(id)) this.links.reconnect(id);
   }
 }

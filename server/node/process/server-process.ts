@@ -47,6 +47,7 @@ import { type DataFolder, openDataFolder } from '../../system/files/data-folder.
 import { NodeDisk } from '../../system/files/disk.ts';
 import { FlushThread } from '../../system/files/flush-thread.ts';
 import { assertNotPromoted } from '../../system/files/promoted-folder.ts';
+import { assertNotRefused, endReadmission } from '../../system/files/refused-folder.ts';
 import { bind } from '../../system/net/bind.ts';
 import { ServerCalls } from '../../system/net/server-calls.ts';
 import type { ServerTls } from '../../system/tls/server-tls.ts';
@@ -92,6 +93,8 @@ const WRITE_BACK_MS_MAX = 3_000;
  * has superseded its cluster.
  */
 const HANDSHAKE_MS_MAX = 2_000;
+/** How long a starting server applies its log before it talks to its peers. */
+const REPLAY_MS_MAX = 2_000;
 const POLL_MS = 10;
 const HEALTH_MS = 500;
 /**
@@ -166,6 +169,7 @@ export class ServerProcess {
     const { clusterId, server, zone, audit } = config;
     assertNoStopRequest(config.dataDir);
     assertNotPromoted(config.dataDir, clusterId);
+    assertNotRefused(config.dataDir, server);
     if (audit.enabled && audit.secretFile !== undefined) {
       assertRestoredBooks(config, AuditKeys.read(audit.secretFile));
     }
@@ -208,6 +212,9 @@ export class ServerProcess {
     }
     try {
       recordStart(folder.path);
+      // Handshakes compare the applied state, so it should include all that the log has committed.
+      await within(REPLAY_MS_MAX, () => starting.#core.hasReplayed);
+      endReadmission(folder.path);
       await starting.links.listen(config.peerListen);
       await starting.#contactPeers();
       starting.#address = await bind(
@@ -452,6 +459,7 @@ export class ServerProcess {
   #checkHealth(): void {
     if (isPromotionDue(this.#core)) this.#guarded(() => assertNoStopRequest(this.#folder.path));
     reviewJump(() => confirmedTimeMs(this.#core, wallMs()));
+    void this.#peers.saveHistories();
     void this.#arbiterCheck.poll(this.#core.arbiter);
     this.#services.setServing(this.#readiness.whyNotServing() === null);
     if (this.#metrics !== null) this.#guarded(() => this.#readiness.pollLeaders(performance.now()));
@@ -501,7 +509,9 @@ export class ServerProcess {
     await this.#audit?.close();
     await this.#storage.close();
     await Promise.all([archived, ...this.#removals]);
-    await this.#peers.recordLogs();
+    // The first call may only return a write that was already in progress.
+    await this.#peers.saveHistories();
+    await this.#peers.saveHistories();
     this.#folder.release();
   }
 
@@ -565,7 +575,8 @@ export class ServerProcess {
           .finally(() => this.#removals.delete(removal));
         this.#removals.add(removal);
       },
-      send: (to, message) => this.links.send(to, message),
+      histories: this.#peers.historyFile,
+      send: (to, message) => this.#peers.send(to, message),
       transmit: () => this.links.flush(),
       wake: () => this.#driver.schedule(),
       committed: this.#latency.commits.add,

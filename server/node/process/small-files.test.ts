@@ -13,8 +13,8 @@ import {
 } from '../../system/files/data-folder.ts';
 import { formerFolderOf } from '../../system/files/promoted-folder.ts';
 import { pageDamages, withFlip } from '../../system/files/testing/page-damages.ts';
+import { HistoryFile } from '../peers/history-file.ts';
 import { KnownDisks } from '../peers/known-disks.ts';
-import { KnownLogs } from '../peers/known-logs.ts';
 import { Forecaster } from './forecaster.ts';
 import { GrowthTracker } from './growth.ts';
 import { recordStart } from './skipped-release.ts';
@@ -130,7 +130,7 @@ it('the files of an earlier release count, and get their checksums', () => {
   start();
   expect(read('identity-copy.json')).toEqual(copy);
   write('peer-logs.json', '{"2":500}');
-  expect(new KnownLogs(folder, quiet).hasOlder(2, 499)).toBe(true);
+  expect(new HistoryFile(folder, quiet).stored.get(2)).toMatchObject({ logEnd: 500 });
   write('peer-disks.json', JSON.stringify({ 2: DISK }));
   expect(new KnownDisks(folder, quiet).refusalOf(2, OTHER_DISK)).not.toBeNull();
   write('peer-disks.json', read('peer-disks.json').toString().replace(DISK, OTHER_DISK));
@@ -147,15 +147,19 @@ it('peer-disks.json refuses no healthy peer, and is written again', () => {
   }
 });
 
-it('peer-logs.json refuses no healthy peer, and is written again', async () => {
-  const note = (logEnd: number) => new KnownLogs(folder, quiet).record([{ server: 2, logEnd }]);
-  await note(4_000);
-  const older = read('peer-logs.json');
-  await note(4_440);
-  for (const _ of damages('peer-logs.json', older)) {
-    expect(new KnownLogs(folder, quiet).hasOlder(2, 4_440)).toBe(false);
-    await note(4_440);
-    expect(new KnownLogs(folder, quiet).hasOlder(2, 4_439)).toBe(true);
+it('histories.json holds nothing that was not written, and is written again', async () => {
+  const historiesAt = (logEnd: number) =>
+    new Map([[2, { epoch: 7, incarnations: [{ epoch: 7, logStart: 1 }], logEnd }]]);
+  const stored = () => new HistoryFile(folder, quiet).stored;
+  new HistoryFile(folder, quiet).save(historiesAt(4_000));
+  const older = read('histories.json');
+  new HistoryFile(folder, quiet).save(historiesAt(4_440));
+  for (const _ of damages('histories.json', older)) {
+    expect([undefined, historiesAt(4_000).get(2), historiesAt(4_440).get(2)]).toContainEqual(
+      stored().get(2),
+    );
+    await new HistoryFile(folder, quiet).saveInBackground(historiesAt(4_440));
+    expect(stored()).toEqual(historiesAt(4_440));
   }
 });
 

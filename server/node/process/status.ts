@@ -32,6 +32,7 @@ export function metricSourcesOf(
   return {
     topology,
     peers: health.peers,
+    divergedPeers: [...core.history.diverged.keys()],
     load,
     requestEnds,
     reusedIds: core.reusedIds,

@@ -1,0 +1,117 @@
+import { crc32 } from 'node:zlib';
+import { EntryKind, type LogPosition } from '../../../consensus/types.ts';
+import { isCorruptBooks } from '../books/corruption.ts';
+import { LogError, type UnitLog } from '../log/log.ts';
+import type { RaftGroup } from '../replication/group.ts';
+import type { LedgerUnit } from '../unit/unit.ts';
+
+/** A local replica of a Raft group. `unit` is undefined for the registry, which has no books. */
+export interface ComparedReplica {
+  readonly group: RaftGroup;
+  readonly log: UnitLog;
+  readonly unit: LedgerUnit | undefined;
+}
+
+/** A log position, with a checksum that tells apart two histories that reach the same position. */
+export interface CheckedPosition extends LogPosition {
+  /** CRC-32 of the last command up to this position. Null if the log no longer has that entry. */
+  readonly checksum: number | null;
+}
+
+/** The newest state of one replica, for a peer to look for in its own history. */
+export interface LogTip {
+  readonly unit: number;
+  /** The replica's current Raft term. All that it knows to be committed was committed by then. */
+  readonly term: number;
+  readonly hearsLeader: boolean;
+  /** The last entry that the replica knows to be committed. */
+  readonly commit: CheckedPosition;
+  /** The last entry of its log. */
+  readonly end: CheckedPosition;
+  /** Booking time of its newest transfer, in ns and in decimal. '0' if there is none. */
+  readonly lastRow: string;
+}
+
+export function tipOf({ group, log, unit }: ComparedReplica): LogTip {
+  return {
+    unit: group.unit,
+    term: group.raft.term,
+    hearsLeader: group.raft.hearsLeader,
+    commit: checkedAt(log, group.loggedCommit),
+    end: checkedAt(log, log.lastIndex()),
+    lastRow: `${unit?.machine.lastRowTimestamp ?? 0}`,
+  };
+}
+
+/**
+ * Whether the peer has committed something that is not part of this replica's history. Raft rules
+ * that out, unless a voter has forgotten entries that it acknowledged.
+ */
+export function contradictsCommit(replica: ComparedReplica, tip: LogTip): boolean {
+  return differsAt(replica, tip, tip.commit) ?? lacksLastRow(replica, tip);
+}
+
+/**
+ * Whether this replica's history has no place for the entries that the peer holds beyond its commit
+ * index, or is compacted too far to tell. That is normal after an election. But if a voter was
+ * rolled back, those entries may have been committed without the peer learning of it.
+ */
+export function contradictsTail(replica: ComparedReplica, tip: LogTip): boolean {
+  return tip.end.index > tip.commit.index && differsAt(replica, tip, tip.end) !== false;
+}
+
+/**
+ * Whether the replica can rule out that the peer's entry at `position` is committed. Returns null
+ * if it has compacted its log beyond that position.
+ */
+function differsAt(
+  { group, log }: ComparedReplica,
+  tip: LogTip,
+  position: CheckedPosition,
+): boolean | null {
+  const { role, term } = group.raft;
+  // A leader has all that was committed up to its term (Raft's Leader Completeness).
+  const isComplete = role === 'leader' && term >= tip.term;
+  if (position.index === 0 || (position.index > group.loggedCommit && !isComplete)) return false;
+  if (position.index > log.lastIndex()) return true;
+  if (position.index < log.firstIndex() - 1) return null;
+  const own = checkedAt(log, position.index);
+  if (own.term !== position.term) return true;
+  if (own.checksum === null) return null;
+  return position.checksum !== null && own.checksum !== position.checksum;
+}
+
+/** Whether the books lack the peer's newest transfer, although they are past it and keep it. */
+function lacksLastRow({ group, unit }: ComparedReplica, { commit, lastRow }: LogTip): boolean {
+  if (unit === undefined || group.isHalted || group.isInstalling) return false;
+  const timestamp = BigInt(lastRow);
+  if (unit.books.index() < commit.index || timestamp <= (unit.machine.horizon?.row ?? 0n))
+    return false;
+  try {
+    return unit.books.rowsAt(new Uint32Array(BigUint64Array.of(timestamp).buffer))[0] === null;
+  } catch (error) {
+    if (isCorruptBooks(error)) return false;
+    throw error;
+  }
+}
+
+function checkedAt(log: UnitLog, index: number): CheckedPosition {
+  if (index < log.firstIndex() - 1) return { index: 0, term: 0, checksum: null };
+  return { index, term: log.term(index), checksum: checksumOfLastCommand(log, index) };
+}
+
+/**
+ * Returns the CRC-32 of the last command up to `index`, or null if the log has none or can't read
+ * it. A leader's first entry is empty, and so is the same in any history.
+ */
+function checksumOfLastCommand(log: UnitLog, index: number): number | null {
+  try {
+    for (let at = index; at >= log.firstIndex(); at -= 1) {
+      const { kind, payload } = log.entries(at, at + 1, 0)[0]!;
+      if (kind === EntryKind.command) return crc32(payload);
+    }
+  } catch (error) {
+    if (!(error instanceof LogError)) throw error;
+  }
+  return null;
+}

@@ -1,0 +1,148 @@
+import { performance } from 'node:perf_hooks';
+import { z } from 'zod';
+import type { ServerId } from '../../../consensus/types.ts';
+import { type HistoryClaim, isClean } from '../../core/history/history-guard.ts';
+import type { Lane } from '../../core/peers/messages.ts';
+import type { Server } from '../../core/server/server.ts';
+import { parseOrNull } from '../../system/files/atomic-file.ts';
+import {
+  type HelloRefusal,
+  otherDiskRefusal,
+  type PeerHello,
+  type PeerWelcome,
+} from './handshake.ts';
+import { SERVER_HISTORY } from './history-file.ts';
+import { DUPLICATE_HOLD_MS } from './limits.ts';
+
+const COUNT = z.int().min(0);
+const POSITION = z.object({ index: COUNT, term: COUNT, checksum: COUNT.nullable() });
+const CLAIM = SERVER_HISTORY.extend({
+  tips: z.array(
+    z.object({
+      unit: COUNT,
+      term: COUNT,
+      hearsLeader: z.boolean(),
+      commit: POSITION,
+      end: POSITION,
+      lastRow: z.string().regex(/^\d{1,19}$/),
+    }),
+  ),
+});
+const ANSWER = z.object({
+  claim: CLAIM,
+  findings: z.object({
+    isRolledBack: z.boolean(),
+    isDuplicate: z.boolean(),
+    divergedUnit: COUNT.nullable(),
+    truncatedUnit: COUNT.nullable(),
+  }),
+});
+
+export interface HistoryHandshakeOptions {
+  readonly self: ServerId;
+  readonly core: () => Pick<Server, 'history' | 'logEnd' | 'isInTouch'>;
+  /** Called when a peer has seen a later state of this server. The process must exit. */
+  readonly onRolledBack: (by: ServerId) => void;
+}
+
+/**
+ * The response to the history in a hello: the welcome's field `history`, and whether the stream may
+ * carry messages. Release 0.5.0 can't read that field, and gets a refusal instead.
+ */
+export type HistoryAnswer =
+  | { readonly history: string; readonly isAccepted: boolean }
+  | HelloRefusal;
+
+/** Carries the core's history checks (`core/history/`) in the handshake, as JSON. */
+export class HistoryHandshake {
+  readonly #options: HistoryHandshakeOptions;
+  #duplicateUntilMs = 0;
+
+  constructor(options: HistoryHandshakeOptions) {
+    this.#options = options;
+  }
+
+  /** Whether a peer has lately reported that another process with this server's id is running. */
+  get isDuplicate(): boolean {
+    return performance.now() < this.#duplicateUntilMs;
+  }
+
+  /** Returns the field `history` of this server's hello. */
+  claim(lane: Lane): string {
+    const { history, logEnd } = this.#options.core();
+    return JSON.stringify(history.claim(orderedEnd(lane, logEnd)));
+  }
+
+  /** `hasOtherProcess` says whether another process of that peer still has a stream open. */
+  answer(hello: PeerHello, hasOtherProcess: boolean): HistoryAnswer {
+    const core = this.#options.core();
+    const { serverId: peer } = hello;
+    const claim = parseOrNull(CLAIM, hello.history ?? '');
+    const isDuplicate = hasOtherProcess && core.isInTouch(peer);
+    const findings = core.history.answer(peer, claim ?? this.#olderClaim(hello), isDuplicate);
+    const isAccepted = isClean(findings);
+    if (claim !== null || isAccepted)
+      return { history: JSON.stringify({ claim: core.history.claim(0), findings }), isAccepted };
+    if (findings.divergedUnit !== null)
+      return { text: divergedText(this.#options.self, peer, findings.divergedUnit) };
+    if (findings.isRolledBack) return otherDiskRefusal(rolledBackText(peer));
+    return { text: duplicateText(peer) };
+  }
+
+  /** Returns why the stream that got this welcome must not be used, or null if it may. */
+  refusalOf({ serverId: peer, history }: PeerWelcome): string | null {
+    const answer = parseOrNull(ANSWER, history ?? '');
+    if (answer === null) return null;
+    const { self, core, onRolledBack } = this.#options;
+    const guard = core().history;
+    switch (guard.conclude(peer, answer.claim, answer.findings)) {
+      case 'accepted':
+        return null;
+      case 'diverged':
+        return divergedText(self, peer, guard.diverged.get(peer)!);
+      case 'peerRolledBack':
+        return rolledBackText(peer);
+      case 'selfRolledBack':
+        onRolledBack(peer);
+        return rolledBackText(self);
+      case 'duplicate':
+        this.#duplicateUntilMs = performance.now() + DUPLICATE_HOLD_MS;
+        return duplicateText(self);
+    }
+  }
+
+  /** Returns the claim of a server of release 0.5.0, whose hello has only a log position. */
+  #olderClaim({ serverId, epoch, lane, logEnd }: PeerHello): HistoryClaim {
+    const isSeen = this.#options.core().history.histories.get(serverId)?.epoch === epoch;
+    return {
+      epoch,
+      incarnations: [],
+      logEnd: isSeen ? orderedEnd(lane, logEnd) : logEnd,
+      tips: [],
+    };
+  }
+}
+
+/**
+ * Returns the log position to claim on a stream. Heartbeats travel on the control stream, so they
+ * may overtake the bulk stream's hello with a later position.
+ */
+function orderedEnd(lane: Lane, logEnd: number): number {
+  return lane === 'control' ? logEnd : 0;
+}
+
+function divergedText(self: ServerId, peer: ServerId, unit: number): string {
+  const where = unit === 0 ? 'the registry' : `unit ${unit}`;
+  return (
+    `history_diverged: servers ${self} and ${peer} have committed different entries in ${where}, so acknowledged transfers may be lost. ` +
+    "The server without a leader keeps them: stop it, run 'evenkeel salvage' on its data folder, and then 'evenkeel member replace --keep-data'"
+  );
+}
+
+function rolledBackText(id: ServerId): string {
+  return `rolled back: server ${id} lacks state that it had before, so its data folder is a clone or a restored snapshot. Switch a clone off, and otherwise run 'evenkeel member replace ${id} --keep-data'`;
+}
+
+function duplicateText(id: ServerId): string {
+  return `duplicate server: another process is running as server ${id}; switch off the clone`;
+}
