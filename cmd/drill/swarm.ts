@@ -32,6 +32,7 @@ const MODE_HELP: Readonly<Record<SwarmMode, string>> = {
   splits: 'that split two cities with an arbiter',
   horizons: 'that archive old rows',
   disks: 'in which the disk of one server damages any pages',
+  rollbacks: 'in which one server is restored from a snapshot, or cloned',
 };
 
 /** Adds `drill swarm`, which simulates one random plan per seed, and saves those that fail. */

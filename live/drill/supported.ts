@@ -10,6 +10,7 @@ const WHEN_ALONE_MS_MIN = 5_000;
 const DISK = 'disks of real processes cannot be made to do that by a drill';
 const STREAM = 'servers communicate over streams, which neither reorder nor duplicate messages';
 const CLOCK = 'all processes on this machine have one clock';
+const VOLUME = 'a drill does not copy the volumes of real processes';
 const BUCKET = 'a drill cannot make a real bucket do that';
 const RELEASE = 'all servers are started from this one release';
 
@@ -23,6 +24,8 @@ const NOT_LIVE: Readonly<Record<Exclude<FaultKind, AdminOp['kind']>, string | nu
   pause: null,
   'slow cpu': 'all processes share the cores of this machine',
   wipe: 'a server whose disk is gone must be replaced by one with a new id',
+  restore: VOLUME,
+  clone: VOLUME,
   upgrade: RELEASE,
   downgrade: RELEASE,
   cut: null,

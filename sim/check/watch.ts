@@ -142,11 +142,12 @@ export class SafetyWatch implements WorldWatcher {
    * Checks that a server which has just restarted and read its disk still has all that its Raft
    * messages promised.
    */
-  started({ id, disk, server }: Host): void {
+  started({ id, disk, server, isRestored }: Host): void {
     const { lies, lostWrites, damagedReads } = disk.counts;
     // A disk that fakes syncs, misplaces writes or corrupts data breaks promises through no fault
     // of the server.
     if (server === null || id === this.#successor || lies + lostWrites + damagedReads > 0) return;
+    if (isRestored) return;
     for (const { group } of [server.registry, ...server.units]) this.persistence.started(id, group);
   }
 

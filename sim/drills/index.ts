@@ -32,6 +32,7 @@ import { rollingRestart } from './rolling-restart.ts';
 import { rollingUpgrade } from './rolling-upgrade.ts';
 import { serverCrash } from './server-crash.ts';
 import { slowDisk } from './slow-disk.ts';
+import { serverClone, snapshotRestore } from './snapshots.ts';
 import { starved } from './starved.ts';
 import { zoneLoss, zoneLossOf } from './zone-loss.ts';
 import { zoneLossAndReturn } from './zone-loss-and-return.ts';
@@ -57,6 +58,8 @@ export const DRILLS: readonly Drill[] = [
   bitRot,
   badDisk,
   failedSync,
+  snapshotRestore,
+  serverClone,
   clockJump,
   bootClock,
   doubleFault,

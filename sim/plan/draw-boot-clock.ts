@@ -15,11 +15,16 @@ export function drawBootClock(random: Random, plan: RunPlan): TimedFault[] {
   const cut = random.chance(0.5) ? servers : servers.filter((id) => id === wrong || id === late);
   const atMs = random.below(plan.durationMs >> 1);
   const leftMs = plan.durationMs - atMs;
-  const ms = random.pick([1, 1, -1]) * (1 + random.below(random.pick([2, 60, 18_000]))) * DAY_MS;
+  const ms = drawClockErrorMs(random);
   const crashes = cut.map((server): TimedFault => {
     const forMs = 1 + random.below(server === late ? leftMs : leftMs >> 3);
     return { atMs, forMs, what: { kind: 'crash', at: { server } } };
   });
   const forMs = random.chance(0.5) ? null : 1 + random.below(leftMs);
   return [...crashes, { atMs, forMs, what: { kind: 'clock jump', at: { server: wrong }, ms } }];
+}
+
+/** Draws the error of a clock at boot: from a day to 50 years, and mostly ahead. */
+export function drawClockErrorMs(random: Random): number {
+  return random.pick([1, 1, -1]) * (1 + random.below(random.pick([2, 60, 18_000]))) * DAY_MS;
 }

@@ -8,9 +8,10 @@ import { drawAdminOps } from './draw-admin-ops.ts';
 import { drawBootClock } from './draw-boot-clock.ts';
 import { DEPOSED_MS, drawPromotion, drawRuleChanges, drawSplits } from './draw-cities.ts';
 import { drawFaults } from './draw-faults.ts';
-import { isAdminOp } from './faults.ts';
+import { drawRollback, ROLLBACK_RUN_MS } from './draw-rollbacks.ts';
+import { type FaultKind, isAdminOp } from './faults.ts';
 import type { LoadPlan, RunPlan, TimedFault } from './plan.ts';
-import { DAMAGE, unsurvivable } from './survivable.ts';
+import { DAMAGE, MILD, unsurvivable } from './survivable.ts';
 
 /**
  * The scenario name (`drill`) of randomly generated plans. Their servers get tiny limits, so that
@@ -43,6 +44,8 @@ const SPLIT_SHARE = 0.12;
 const NOTES_SHARE = 0.5;
 /** Fraction of plans with faults and a steady load that also archive old transfers. */
 const ARCHIVING_SHARE = 0.4;
+/** Fraction of random plans in which a server is restored from a snapshot, or cloned. */
+const ROLLBACK_SHARE = 0.06;
 const CORRUPTION_SHARE = 0.3;
 /** Fraction of plans with faults in which a server starts with a clock that is days or years off. */
 const BOOT_CLOCK_SHARE = 0.2;
@@ -59,14 +62,25 @@ const SURGE_MS = 700;
  * cluster must survive, so a failing run has found a bug.
  */
 export function drawPlan(seed: number): RunPlan {
+  if (new Random(seed, 'rollback').chance(ROLLBACK_SHARE)) return SMALL_PLANS.rollbacks(seed);
   return withBootClock(drawPlanWithoutBootClock(seed));
 }
 
-/** Returns the seed's plan without the start of a server whose clock is days or years off. */
+/** Returns the seed's plan without a rollback, or a start with a clock that is days or years off. */
 export function drawPlanWithoutBootClock(seed: number): RunPlan {
   return withCorruption(
     withArchiving(withNotes(withSpareUnits(drawAnyPlan(seed))), ARCHIVING_SHARE),
   );
+}
+
+/**
+ * Whether a random plan may bring a server back on a snapshot while those that could refuse it are
+ * away. No cluster survives that, but it must raise an alert.
+ */
+export function mayDiverge({ drill, faults }: RunPlan): boolean {
+  const kinds = faults.map(({ what }) => what.kind);
+  const silences = (kind: FaultKind): boolean => kind !== 'restore' && !MILD.includes(kind);
+  return drill === SWARM && kinds.includes('restore') && kinds.some(silences);
 }
 
 function drawAnyPlan(seed: number): RunPlan {
@@ -96,6 +110,7 @@ export const SMALL_PLANS = {
     withCorruption(withArchiving(withNotes(withSpareUnits(drawArchivePlan(seed))), 1)),
   disks: (seed: number) =>
     withArchiving(withNotes(withSpareUnits(drawDiskPlan(seed))), ARCHIVING_SHARE),
+  rollbacks: (seed: number) => withNotes(withSpareUnits(drawRollbackPlan(seed))),
 } as const;
 export type SwarmMode = keyof typeof SMALL_PLANS;
 
@@ -255,6 +270,13 @@ function drawPromotionPlan(seed: number): RunPlan {
     ...(random.chance(0.2) && { survives: 'city' }),
   };
   return withFaults(plan, drawPromotion(random, plan));
+}
+
+function drawRollbackPlan(seed: number): RunPlan {
+  const random = new Random(seed, 'rollback plan');
+  const plan = drawSmall(random, seed, ROLLBACK_RUN_MS);
+  const load = { ...plan.load, perSecond: 40 };
+  return withFaults({ ...plan, load }, drawRollback(random, plan));
 }
 
 function drawSplitPlan(seed: number): RunPlan {

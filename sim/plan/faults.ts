@@ -25,6 +25,7 @@ const TARGET = z.union(
 // the last fault that causes it has ended.
 
 const AT = { at: TARGET };
+const SNAPSHOT = { ...AT, afterMs: z.number().min(0) };
 /** Fields of a network fault. It affects both directions unless `oneWay` is true. */
 const LINK = { from: TARGET, to: TARGET, oneWay: z.boolean().optional() };
 
@@ -40,6 +41,11 @@ const PROCESSES = [
   fault('slow cpu', { ...AT, times: FACTOR }),
   // The disk is lost. When the fault ends, operators replace the server with a new one in its zone.
   fault('wipe', AT),
+  // A snapshot of the server's volume is taken when the fault starts. `afterMs` later the power is
+  // cut, and when the fault ends the server starts on the snapshot. If it is refused, it is replaced.
+  fault('restore', SNAPSHOT),
+  // The same snapshot is booted `afterMs` later as a second machine, until the fault ends.
+  fault('clone', SNAPSHOT),
   // The server stops, and restarts as the newer or the older release. A plan with an upgrade starts
   // with the older release, which is this code limited to what that release supports.
   fault('upgrade', AT),

@@ -10,6 +10,7 @@ import type { RunPlan, TimedFault } from './plan.ts';
  */
 export const DAMAGE: readonly FaultKind[] = [
   'wipe',
+  'restore',
   'bit rot',
   'corrupt log',
   'lost write',

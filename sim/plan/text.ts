@@ -57,6 +57,7 @@ function sizeText(what: Fault): string {
   if ('jitterMs' in what) parts.push(` and up to ${what.jitterMs} ms more`);
   if ('share' in what) parts.push(` of ${Math.round(what.share * 1_000) / 10} %`);
   if ('bytesPerMs' in what) parts.push(` of ${what.bytesPerMs} bytes a ms`);
+  if ('afterMs' in what) parts.push(` of a snapshot that is ${what.afterMs} ms old`);
   if ('places' in what) parts.push(` in ${what.places} places`);
   if ('ppm' in what) parts.push(` of ${what.ppm} ppm`);
   return parts.join('');

@@ -15,6 +15,7 @@ const DOWN: readonly string[] = [
   'stop',
   'pause',
   'wipe',
+  'restore',
   'upgrade',
   'downgrade',
   'failed sync',

@@ -48,6 +48,8 @@ function ownClass(fault: Fault): FaultClass {
     case 'lost write':
     case 'misdirected write':
     case 'corrupt books':
+    case 'restore':
+    case 'clone':
       return FAULT_CLASSES.disk;
     case 'clock jump':
     case 'clock drift':

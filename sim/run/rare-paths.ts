@@ -1,4 +1,5 @@
 export const OLDER_REFUSED = 'older release refused';
+export const DIVERGED = 'histories diverged, with an alert';
 export const ENDED_OVER_UNITS = 'pending ended over units';
 
 /**
@@ -23,6 +24,7 @@ export const RARE_PATHS = [
   'erased notes removed',
   OLDER_REFUSED,
   ENDED_OVER_UNITS,
+  DIVERGED,
 ] as const;
 export type RarePath = (typeof RARE_PATHS)[number];
 

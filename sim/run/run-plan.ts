@@ -20,7 +20,7 @@ import { countResolvingChains } from '../load/resolving-chains.ts';
 import { TrialBalances } from '../load/trial-balances.ts';
 import { FaultInjector } from '../plan/apply/injector.ts';
 import { clusterOf, hasLayout } from '../plan/cluster.ts';
-import { SWARM } from '../plan/draw.ts';
+import { mayDiverge, SWARM } from '../plan/draw.ts';
 import { isAdminOp } from '../plan/faults.ts';
 import { isAboutCities, type RunPlan } from '../plan/plan.ts';
 import { COSTS } from '../world/costs.ts';
@@ -29,7 +29,7 @@ import { World } from '../world/world.ts';
 import { BooksCoverage } from './books-coverage.ts';
 import { applyLayout, runUntilPlaced } from './cluster-setup.ts';
 import { skipIdle } from './idle.ts';
-import { ENDED_OVER_UNITS } from './rare-paths.ts';
+import { DIVERGED, ENDED_OVER_UNITS } from './rare-paths.ts';
 import type { RunRecord } from './record.ts';
 import { RunRecorder } from './recorder.ts';
 import { booksSettings, ledgerOptions, serverSettings } from './settings.ts';
@@ -56,6 +56,8 @@ const CUT_OFF_POLL_MS = 100;
  * in progress must finish.
  */
 const PROMOTED_MS = 10_000;
+/** Time, after all faults have ended, within which servers must notice that they have diverged. */
+const DIVERGED_MS = 1_500;
 
 /**
  * Simulates a plan from start to end, runs all checks, and returns the record. It is deterministic:
@@ -199,13 +201,25 @@ class Run {
     }
   }
 
+  /**
+   * Lets the cluster recover. Returns false if the checks can't follow, because a server threw or
+   * the histories have diverged.
+   */
   settle(): boolean {
+    if (mayDiverge(this.#plan)) {
+      if (!this.#simulate(() => this.#world.scheduler.runMs(DIVERGED_MS))) return false;
+      if (this.#hasDiverged) return false;
+    }
     return this.#simulate(() => {
       this.#endPromotion();
       const { findings, checked } = runToRecovery(this.#checked);
       this.#findings.push(...findings);
       this.#checksMade[LIVENESS] = checked;
     });
+  }
+
+  get #hasDiverged(): boolean {
+    return this.#world.hosts.some(({ server }) => (server?.history.diverged.size ?? 0) > 0);
   }
 
   #endPromotion(): void {
@@ -271,6 +285,7 @@ class Run {
         ...this.#recorder.coverage,
         ...this.#booksCoverage.counts,
         [ENDED_OVER_UNITS]: countResolvingChains(this.#load),
+        [DIVERGED]: Number(this.#hasDiverged),
         ...this.#cities?.coverage,
         ...this.#faults.archiving.coverage(this.#load.requests),
       },

@@ -9,6 +9,8 @@ export interface ActiveFault {
   readonly servers: readonly ServerId[];
   /** The directed links that a network fault affects. Empty for other faults. */
   readonly links: readonly ServerLink[];
+  /** Set by a `restore` once it has cut the power. It then keeps its servers down until it ends. */
+  readonly isRestoring?: boolean;
 }
 
 type FaultOf<Kind extends FaultKind> = Extract<Fault, { kind: Kind }>;

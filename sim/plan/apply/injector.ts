@@ -20,6 +20,7 @@ import { AdminOps } from './admin-ops.ts';
 import { ArchiveOperator } from './archiving.ts';
 import { damageBooks, flipBits, misdirect } from './damage.ts';
 import { ZoneDrainer } from './drains.ts';
+import { useSnapshot } from './folder-copies.ts';
 import { countOfDamage, countOfHost, setHosts } from './hosts.ts';
 import { countOfLinks, reconnect, setLinks } from './links.ts';
 import { corruptLog } from './log-damage.ts';
@@ -37,6 +38,7 @@ interface Started extends ActiveFault {
   readonly atMs: number;
   readonly unitsHit: readonly number[];
   endedMs: number | null;
+  isRestoring?: boolean;
   /** Number of processes that the fault has ended. For a command: 1 once it was accepted. */
   ended: number;
   /**
@@ -213,6 +215,21 @@ export class FaultInjector {
         return;
       case 'wipe':
         fault.ended = this.#processes.wipe(servers);
+        return;
+      case 'restore':
+      case 'clone':
+        for (const id of servers) {
+          useSnapshot(id, what, {
+            world: this.#world,
+            processes: this.#processes,
+            random,
+            isActive: () => this.#active.includes(fault),
+            tookEffect: () => {
+              fault.ended += 1;
+              fault.isRestoring = what.kind === 'restore';
+            },
+          });
+        }
         return;
       case 'stop':
         this.#stop(fault);

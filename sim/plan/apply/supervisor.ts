@@ -146,6 +146,8 @@ export class Supervisor {
   #isHeldDown(id: ServerId): boolean {
     const at = (kinds: readonly string[]) =>
       this.#active.some(({ what, servers }) => kinds.includes(what.kind) && servers.includes(id));
+    if (this.#active.some(({ isRestoring, servers }) => isRestoring && servers.includes(id)))
+      return true;
     if (at(DOWN) || this.#keptDown.has(id) || this.replacements.isLost(id)) return true;
     const untilUs = this.#endedUntilUs.get(id);
     if (untilUs === undefined) return false;
