@@ -44,11 +44,22 @@ export function tipOf({ group, log, unit }: ComparedReplica): LogTip {
 }
 
 /**
- * Whether the peer has committed something that is not part of this replica's history. Raft rules
- * that out, unless a voter has forgotten entries that it acknowledged.
+ * Whether the peer has committed, or would commit, something that is not part of this replica's
+ * history. Raft rules that out, unless a voter has forgotten a vote or acknowledged entries.
  */
 export function contradictsCommit(replica: ComparedReplica, tip: LogTip): boolean {
+  if (breaksLogMatching(replica.log, tip.end)) return true;
   return differsAt(replica, tip, tip.commit) ?? lacksLastRow(replica, tip);
+}
+
+/**
+ * Whether the log has the peer's index and term with other content. Raft would take the two logs
+ * for equal up to there, and so commit different entries on them.
+ */
+function breaksLogMatching(log: UnitLog, { index, term, checksum }: CheckedPosition): boolean {
+  if (index > log.lastIndex() || checksum === null) return false;
+  const own = checkedAt(log, index);
+  return own.term === term && own.checksum !== null && own.checksum !== checksum;
 }
 
 /**
