@@ -14,6 +14,7 @@ import { ANSWERS_CHECK, probeServers } from '../check/probe-servers.ts';
 import { PromotionWatch } from '../check/promotion-watch.ts';
 import { loseIdleLeader } from '../check/settle.ts';
 import { spareCheckers } from '../check/spare-units.ts';
+import { oneLeader, promisesKept } from '../check/watch-checkers.ts';
 import { rolesOf } from '../drills/roles.ts';
 import { type RunningLoad, startLoad } from '../load/load.ts';
 import { countResolvingChains } from '../load/resolving-chains.ts';
@@ -232,12 +233,14 @@ class Run {
 
   *check(): Generator<RunProgress, void> {
     const run = this.#checked;
+    // A server whose rollback nobody can detect may vote twice in a term. All else must still hold.
+    const excused: readonly unknown[] = mayDiverge(this.#plan) ? [oneLeader, promisesKept] : [];
     for (const checker of [
       ...CHECKERS,
       ...spareCheckers(this.#plan),
       ...(this.#cities?.checkers ?? []),
     ]) {
-      if (checker.appliesTo?.(run) === false) continue;
+      if (checker.appliesTo?.(run) === false || excused.includes(checker)) continue;
       yield this.progress('checking');
       const { findings, checked, acknowledged } = withoutEntropy(() => checker.check(run));
       this.#findings.push(...findings);

@@ -580,6 +580,24 @@ export const TEST_BUGS = allOf<TestBug>({
       test: 'protects its earmarked money from an overdrawing debit',
     },
   ],
+  'restored and cloned servers': [
+    {
+      name: 'position-for-history',
+      fault: 'A restored server is judged by the end of its log, which each start may lengthen.',
+      in: 'isRolledBack',
+      find: 'isShorter(unseen[0].logStart)',
+      replace: 'isShorter(presents.logEnd)',
+      test: 'a snapshot is refused once a peer has seen a longer log, however it is run afterwards',
+    },
+    {
+      name: 'no-quarantine',
+      fault: 'A server with the only copy of lost transfers stays in the cluster.',
+      in: 'HistoryGuard.conclude',
+      find: 'this.#quarantinedUnit = unit',
+      replace: 'this.#quarantinedUnit = null',
+      test: 'lets the two histories elect no common leader while the third server is down',
+    },
+  ],
   'spare units': [
     {
       name: 'gateway-with-even-map',
