@@ -521,6 +521,11 @@ export const ResultFlag = {
    * account's balance, it is the amount that was booked, or the amount to assume in a retry.
    */
   amount: 1 << 2,
+  /**
+   * The status cites a stored transfer that another unit may not have booked yet. A unit's leader
+   * sets it in its response, and the state machine never does.
+   */
+  early: 1 << 3,
 } as const;
 
 /**

@@ -200,9 +200,9 @@ export const READ_ROWS_MAX = 8_190;
 export const STATEMENTS_MAX = 256;
 
 /**
- * Timeout of a consistent read, and of a look-up of a transfer that only one of its two units has
- * booked. They then fail as unavailable. It is longer than an election, and shorter than a client's
- * timeout.
+ * Timeout of a consistent read, and of a look-up or repeat of a transfer that only some of its
+ * units have booked. They then fail as unavailable. It is longer than an election, and shorter than
+ * a client's timeout.
  */
 export const READ_WAIT_MS_MAX = 5_000;
 /** Minimum pause before a waiting read, such as a consistent read, asks a unit again. */
@@ -355,6 +355,11 @@ export const IN_FLIGHT_WAITED_SHARE = 0.1;
  * cross-unit transfers to commit or abort.
  */
 export const UNDECIDED_MS_MAX = 10_000;
+/**
+ * Number of ids that a unit's leader remembers of the chains that other units have forwarded to it
+ * (about 1 MiB). Beyond it, the leader keeps only those that are still open.
+ */
+export const FORWARDED_IDS_MAX = 65_536;
 /**
  * Maximum number of consecutive rounds in which the gateway resends a chain of linked transfers
  * without backoff, because the last response showed what to try next, such as a corrected amount.

@@ -1,4 +1,5 @@
 import { invariant } from '../../../consensus/invariant.ts';
+import { citedIdWordOf } from '../../../ledger/cited-transfer.ts';
 import { NO_UNIT } from '../../../ledger/crossings/chain-route.ts';
 import { flagsOf } from '../../../ledger/fields.ts';
 import {
@@ -19,6 +20,7 @@ import { UNDECIDED_MS_MAX } from '../limits.ts';
 import { ReplyOutcome } from '../peers/messages.ts';
 import { AccountCompletion } from './account-completion.ts';
 import type { GatewayDone, RequestHandle } from './api.ts';
+import { awaitBookedEverywhere, mayBeEarly } from './booked-everywhere.ts';
 import type { GatewayContext } from './context.ts';
 import { fillAccounts } from './fill-accounts.ts';
 import { findHomes } from './find-homes.ts';
@@ -63,7 +65,8 @@ interface Group {
  * 2. `#sendAll` proposes each group to its unit's leader, as one sub-batch.
  * 3. `#takeResponse` stores the final results, and records why other items were not decided.
  * 4. `#endRound` goes back to step 1 if items remain, at once or after a backoff.
- * 5. `#complete` fills in what no single unit could report, and answers the client.
+ * 5. `#complete` waits until reads show the transfers that results such as `exists` cite, fills in
+ *    what no single unit could report, and answers the client.
  */
 export class EventRequest implements RequestHandle {
   /**
@@ -414,7 +417,29 @@ export class EventRequest implements RequestHandle {
     invariant(this.#resultsMissing === 0 || this.#isCoalesced, 'an event ends without a result');
     this.#state = 'completing';
     if (this.#kind === 'accounts') this.#completeAccounts();
-    else if (this.#stride === RESULT_WORDS) this.#compareNotes();
+    else this.#awaitCited();
+  }
+
+  /**
+   * Holds back the answer while a result cites a transfer that some unit has yet to book. A
+   * coalesced request must not wait, and leaves such a transfer without a result instead.
+   */
+  #awaitCited(): void {
+    const ids: Uint32Array[] = [];
+    for (let event = 0, at = 0; event < this.#count; event += 1, at += this.#stride) {
+      if (!mayBeEarly(this.#results, at)) continue;
+      const id = event * RECORD_WORDS + citedIdWordOf(this.#results[at + ResultWord.status]!);
+      if (this.#isCoalesced) this.#results[at + ResultWord.status] = 0;
+      else ids.push(this.#records.subarray(id, id + 4));
+    }
+    const next = (error: EvenkeelError | null): void =>
+      error === null ? this.#readBalances() : this.#end(error);
+    if (ids.length === 0) next(null);
+    else this.#sent.add(awaitBookedEverywhere(this.#context, ids, next));
+  }
+
+  #readBalances(): void {
+    if (this.#stride === RESULT_WORDS) this.#compareNotes();
     else {
       const next = () => this.#compareNotes();
       this.#waitFor(readMissingBalances(this.#context, this.#records, this.#results, next), next);

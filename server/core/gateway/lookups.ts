@@ -13,6 +13,7 @@ import { creditHome, debitHome, isSpreadId } from '../../../ledger/spread.ts';
 import { copy, equal } from '../../../ledger/u128.ts';
 import { RequestKind } from '../peers/messages.ts';
 import type { RouterDone } from '../peers/router.ts';
+import { scatterGather } from '../peers/scatter-gather.ts';
 import { ArchivedError } from '../reads/archived.ts';
 import { ARCHIVED_KIND } from '../reads/look-ups.ts';
 import { rowTimestampOf } from '../reads/row.ts';
@@ -20,7 +21,6 @@ import { concat } from '../words.ts';
 import type { GatewayDone, RequestHandle } from './api.ts';
 import { handleOfAll } from './api.ts';
 import type { ReadContext } from './context.ts';
-import { scatterGather } from './scatter-gather.ts';
 import { addBalances, unitsOfParts } from './spread-parts.ts';
 import { WaitingRead } from './waiting-read.ts';
 
@@ -326,6 +326,11 @@ function withFarState(home: Uint32Array, sides: readonly UnitRow[]): Uint32Array
   return far !== undefined && isPostedOrVoided(far)
     ? home.with(pendingState, far[pendingState]!)
     : home;
+}
+
+/** Whether one unit has posted or voided a cross-unit pending transfer, and the other has not yet. */
+export function isResolvedOnOneSide(sides: readonly UnitRow[]): boolean {
+  return sides.some(({ row }) => withFarState(row, sides) !== row);
 }
 
 function otherSideOf(row: Uint32Array, sides: readonly UnitRow[]): Uint32Array | undefined {

@@ -22,7 +22,7 @@ export class WaitingRead implements RequestHandle {
   #isEnded = false;
 
   /**
-   * Starts the time limit. `waitsFor` returns the end of the error text "the read has waited … s
+   * Starts the time limit. `waitsFor` returns the end of the error text "the request has waited … s
    * for …".
    */
   constructor(context: ReadContext, waitsFor: () => string, fail: (error: EvenkeelError) => void) {
@@ -35,7 +35,7 @@ export class WaitingRead implements RequestHandle {
         context.later(Math.min(untilMs, context.nowMs() + WATCH_MS), watch);
         return;
       }
-      const text = `unavailable: the read has waited ${READ_WAIT_MS_MAX / 1_000} s for ${waitsFor()}; ask again later`;
+      const text = `unavailable: the request has waited ${READ_WAIT_MS_MAX / 1_000} s for ${waitsFor()}; ask again later`;
       this.cancel();
       fail(new EvenkeelError('unavailable', text));
     };

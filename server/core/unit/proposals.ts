@@ -10,6 +10,7 @@ import {
 import type { EntryResults } from '../../../ledger/machine/machine.ts';
 import { ReplyOutcome } from '../peers/messages.ts';
 import { AwaitedCrossings, NO_RESULTS, type ProposalDone } from './awaited-crossings.ts';
+import type { EarlyAnswers } from './early-answers.ts';
 import type { UnansweredRequest } from './unanswered-requests.ts';
 
 /**
@@ -152,9 +153,9 @@ export class Proposals {
   /**
    * Handles an applied entry. If this leader proposed it, passes each proposer its results, at once
    * or when its cross-unit transfers are complete, and returns the monotonic time of the proposal.
-   * Otherwise returns null.
+   * Otherwise returns null. `early` sees each proposal's results first, and may flag them.
    */
-  applied(index: number, term: number, results: EntryResults): number | null {
+  applied(index: number, term: number, results: EntryResults, early?: EarlyAnswers): number | null {
     const entry = this.#entries[0];
     if (entry === undefined || entry.index > index) return null;
     if (entry.index !== index || entry.term !== term) {
@@ -175,6 +176,7 @@ export class Proposals {
     entry.proposals.forEach((proposal, i) => {
       const { offset, count, stride } = results.subBatches[i]!;
       const own = words.subarray(offset, offset + count * stride);
+      early?.applied(proposal.words, own, stride);
       this.crossings.add(own, stride, proposal.done, proposal.request?.partial !== undefined);
     });
     return entry.proposedMs;

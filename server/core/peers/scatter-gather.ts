@@ -1,15 +1,14 @@
-import type { RouterDone } from '../peers/router.ts';
-import type { RequestHandle } from './api.ts';
+import type { RouterDone } from './router.ts';
 
 /**
  * Sends one request to each unit, and calls `done` once all have answered, with the answers in the
  * order of `units`.
  */
-export function scatterGather(
+export function scatterGather<Handle>(
   units: readonly number[],
-  send: (unit: number, answered: RouterDone) => RequestHandle,
+  send: (unit: number, answered: RouterDone) => Handle,
   done: (answers: readonly Uint32Array[]) => void,
-): RequestHandle[] {
+): Handle[] {
   const answers: Uint32Array[] = [];
   let waiting = units.length;
   return units.map((unit, i) =>
