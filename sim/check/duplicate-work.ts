@@ -54,7 +54,8 @@ export const workDoneOnce: Checker<Pick<CheckedRun, 'isFaultFree' | 'load' | 'wa
 function sendCounts({ requests, accounts }: CheckedRun['load']): Uint32Array {
   const sends = new Uint32Array(requests.count);
   for (let row = 0; row < requests.count; row += 1) {
-    const origin = requests.origin(row);
+    const isResend = requests.kind[row] === RequestKind.resend;
+    const origin = isResend ? requests.of[row]! : requests.origin(row);
     const isSimple =
       requests.kind[origin] === RequestKind.transfer && requests.of[origin] === NO_ROW;
     const [debit, credit] = [requests.debit[origin]!, requests.credit[origin]!];

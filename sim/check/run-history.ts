@@ -116,6 +116,7 @@ export class RunHistory implements ClientHistory {
     const members = sent.events.flatMap((event) => this.#sidesOf(event) ?? []);
     if (members.length < sent.events.length) return;
     for (const { debit, credit } of members) this.senders.set(debit, sent).set(credit, sent);
+    for (const row of members.flatMap(Object.values)) this.#checkBookedInTime(sent, row);
     const records = members.map(({ debit }) => unpackTransfer(debit.words, 0));
     const isEnd = records.length === 1 && records[0]!.pendingId !== 0n;
     const { rank, group } = this.#hintOf(members, isEnd);
@@ -175,6 +176,16 @@ export class RunHistory implements ClientHistory {
     return this.rowsById
       .get(id)
       ?.find((row) => row.unit === unit && isTransfer(row.words) && isHold(row));
+  }
+
+  /**
+   * Checks that a row was booked before a resend acknowledged its transaction. An early answer is
+   * often so brief that no read of the load meets it.
+   */
+  #checkBookedInTime({ responses }: SentTransaction, { id, unit, words }: BookedRow): void {
+    const bookedMs = (): number => this.#timing.bookedMs(unit, rowTimestampOf(words)) ?? 0;
+    if (responses.some(({ isResend, toMs }) => isResend && toMs < bookedMs()))
+      this.wrong.push(`${idLabel(id)} was acknowledged to a resend before unit ${unit} booked it`);
   }
 
   #checkDeadline(end: TransferFields, row: BookedRow): void {

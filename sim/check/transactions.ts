@@ -1,8 +1,10 @@
-import { RECORD_WORDS, TransferFlag } from '../../ledger/layout.ts';
+import { citedIdWordOf } from '../../ledger/cited-transfer.ts';
+import { RECORD_WORDS, TransferFlag, TransferWord } from '../../ledger/layout.ts';
 import { Flag, has, type TransferFields, U128_MAX } from '../../ledger/model/fields.ts';
 import { getWords, unpackTransfer } from '../../ledger/model/unpack.ts';
+import { LINKED_EVENT_FAILED, TransferStatus } from '../../ledger/status.ts';
 import { Outcome } from '../load/request-log.ts';
-import { NO_ROW } from '../load/requests.ts';
+import { NO_ROW, RequestKind } from '../load/requests.ts';
 import type { CheckedBooks } from './checker.ts';
 import {
   type ActualBooking,
@@ -38,16 +40,24 @@ export interface SentResponse extends ClientResponse {
    * Timestamp that the response reported. Null unless the transaction is the first of its request.
    */
   readonly timestamp: bigint | null;
+  /** Set if the request resent only a part of the original. */
+  readonly isResend?: true;
 }
 
 /**
  * Splits all write requests of a load into transactions (single transfers and chains), in the order
- * in which they were first sent. Responses to repeated requests are attached to the original.
+ * in which they were first sent. Responses to repeated requests, and to resends of their parts, are
+ * attached to the original.
  */
 export function transactionsOf({ requests, wire }: Load): SentTransaction[] {
   const all: SentTransaction[] = [];
   const firstOf = new Int32Array(requests.count);
   for (let row = 0; row < requests.count; row += 1) {
+    const target = requests.of[row]!;
+    if (requests.kind[row] === RequestKind.resend) {
+      for (let at = firstOf[target]!; all[at]?.row === target; at += 1)
+        addResend(requests, row, all[at]!);
+    }
     if (requests.transfers[row] === 0) continue;
     firstOf[row] = all.length;
     if (requests.again[row] === NO_ROW) all.push(...split({ requests, wire }, row));
@@ -108,6 +118,26 @@ function addOutcome(requests: Load['requests'], row: number, sent: SentTransacti
     timestamp: first === 0 ? time : null,
   });
   sent.isUnknown ||= isInconclusive(sent.responses.at(-1)!);
+}
+
+/**
+ * If the resend `row` got `exists`, or one of its variants, for any transfer of the transaction,
+ * adds that as an acknowledgement of the whole transaction.
+ */
+function addResend(requests: Load['requests'], row: number, sent: SentTransaction): void {
+  const { members } = requests.details.get(row)!.resent!;
+  const isCited = (status: number, i: number): boolean =>
+    citedIdWordOf(status) === TransferWord.id &&
+    sent.events[members[i]! - sent.first] !== undefined;
+  if (!requests.statuses.get(row)?.some(isCited)) return;
+  sent.responses = sent.responses.concat({
+    client: requests.client[row]!,
+    fromMs: requests.dueMs[row]!,
+    toMs: requests.answeredMs[row]!,
+    statuses: sent.events.map((_, i) => (i === 0 ? TransferStatus.exists : LINKED_EVENT_FAILED)),
+    timestamp: null,
+    isResend: true,
+  });
 }
 
 /**

@@ -313,6 +313,16 @@ export class UnaryCalls {
           read(error, () => ({ erasures: results.map(({ status }) => status) })),
         );
       }
+      case RequestKind.resend: {
+        const { members, records } = requests.details.get(row)!.resent!;
+        return gateway.createTransfers(records.slice(), members.length, false, (error, words) =>
+          this.#answered(call, attempt, error, () => {
+            const statuses = members.map((_, i) => words[i * RESULT_WORDS + ResultWord.status]!);
+            requests.statuses.set(row, statuses);
+            return Outcome.ok;
+          }),
+        );
+      }
       case RequestKind.accounts: {
         const records = newAccountRecords(requests, wire.accounts, row);
         return gateway.createAccounts(records, requests.amount[row]!, done);

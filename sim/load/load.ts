@@ -19,6 +19,7 @@ import { type CutoverNotice, PromotionCutover } from './promotion-cutover.ts';
 import type { LoadReadResult } from './read-results.ts';
 import { Outcome, type RequestLog } from './request-log.ts';
 import { type NewRequest, type RequestSource, RequestTable } from './requests.ts';
+import { withResending } from './resends.ts';
 import { type SimClientOptions, TransferStream } from './stream.ts';
 import { WireEncoder } from './wire.ts';
 
@@ -157,7 +158,8 @@ class Load implements RunningLoad {
     this.#surge = surgeOf(plan);
     this.#nextOfSurgeMs = this.#surge?.next() ?? Infinity;
     const mix = mixOf(plan, accounts, this.requests);
-    this.#mix = hasOld ? new AnyAgeMix(mix, plan, this) : mix;
+    const aged = hasOld ? new AnyAgeMix(mix, plan, this) : mix;
+    this.#mix = (load.resends ?? 0) > 0 ? withResending(aged, plan, this, world) : aged;
     this.#random = new Random(seed, 'clients');
     const random = new Random(seed, 'retries');
     const { zones } = world.topology;

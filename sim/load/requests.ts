@@ -43,6 +43,8 @@ export const RequestKind = {
   byReference: 19,
   /** An erasure of the remittance information of an earlier request's transfers. */
   erasure: 20,
+  /** Some booked transfers of an earlier request, sent again in another order (resends.ts). */
+  resend: 21,
 } as const;
 export type RequestKind = (typeof RequestKind)[keyof typeof RequestKind];
 
@@ -108,6 +110,8 @@ export interface NewRequest {
   /** Number of the client that must send the request. The default is a random one. */
   readonly client?: number;
   readonly events?: readonly NewEvent[];
+  /** For a resend, the indexes of its transfers in the request `target`, and their records. */
+  readonly resent?: { readonly members: readonly number[]; readonly records: Uint32Array };
   /**
    * Whether nothing else touches the request's accounts until it is answered, so that its events
    * must apply in order.
@@ -216,7 +220,7 @@ export class RequestTable {
   cutover: PromotionCutover | null = null;
   /**
    * The full `NewRequest`, by request index, where the columns don't suffice: for explicitly listed
-   * transfers, consistent reads and statements with a start time.
+   * transfers, consistent reads, statements with a start time, and resends.
    */
   readonly details = new Map<number, NewRequest>();
 
@@ -243,7 +247,8 @@ export class RequestTable {
     this.omitsAccounts[row] = Number(request.omitsAccounts ?? false);
     this.idOf[row] = request.idOf ?? row;
     if (request.idOf !== undefined) this.clashing.add(row).add(request.idOf);
-    if (request.events || request.isConsistent || request.since) this.details.set(row, request);
+    if (request.events || request.isConsistent || request.since || request.resent)
+      this.details.set(row, request);
     return row;
   }
 

@@ -10,7 +10,7 @@ import { DEPOSED_MS, drawPromotion, drawRuleChanges, drawSplits } from './draw-c
 import { drawFaults } from './draw-faults.ts';
 import { drawRollback, ROLLBACK_RUN_MS } from './draw-rollbacks.ts';
 import { type FaultKind, isAdminOp } from './faults.ts';
-import type { LoadPlan, RunPlan, TimedFault } from './plan.ts';
+import { isAboutCities, type LoadPlan, type RunPlan, type TimedFault } from './plan.ts';
 import { DAMAGE, MILD, unsurvivable } from './survivable.ts';
 
 /**
@@ -50,6 +50,8 @@ const CORRUPTION_SHARE = 0.3;
 /** Fraction of plans with faults in which a server starts with a clock that is days or years off. */
 const BOOT_CLOCK_SHARE = 0.2;
 const SPARE_SHARE = 0.25;
+/** Fraction of eligible plans whose clients resend parts of earlier requests. */
+const RESENDS_SHARE = 0.6;
 /**
  * Extra requests per second in an overload surge. It is short, because each request must be checked
  * too.
@@ -69,7 +71,7 @@ export function drawPlan(seed: number): RunPlan {
 /** Returns the seed's plan without a rollback, or a start with a clock that is days or years off. */
 export function drawPlanWithoutBootClock(seed: number): RunPlan {
   return withCorruption(
-    withArchiving(withNotes(withSpareUnits(drawAnyPlan(seed))), ARCHIVING_SHARE),
+    withArchiving(withResends(withNotes(withSpareUnits(drawAnyPlan(seed)))), ARCHIVING_SHARE),
   );
 }
 
@@ -103,7 +105,7 @@ function drawAnyPlan(seed: number): RunPlan {
  * swarm`) that selects them. They are small so that thousands can be run.
  */
 export const SMALL_PLANS = {
-  contended: (seed: number) => withNotes(withSpareUnits(drawContendedPlan(seed))),
+  contended: (seed: number) => withResends(withNotes(withSpareUnits(drawContendedPlan(seed)))),
   promotions: (seed: number) => withNotes(withSpareUnits(drawPromotionPlan(seed))),
   splits: (seed: number) => withCorruption(withNotes(withSpareUnits(drawSplitPlan(seed)))),
   horizons: (seed: number) =>
@@ -125,6 +127,14 @@ function withNotes(plan: RunPlan): RunPlan {
   const notes = random.pick([0.1, 0.5, 1]);
   const [erasures, blocks] = [random.pick([0, 0.02, 0.1]), random.pick([0, 0.05, 0.15])];
   return { ...plan, load: { ...plan.load, notes, erasures, blocks } };
+}
+
+/** Randomly makes a plan's clients resend parts of their requests, unless the load is large. */
+function withResends(plan: RunPlan): RunPlan {
+  const random = new Random(plan.seed, 'resend share');
+  const isLarge = plan.load.surge !== undefined || plan.load.perSecond >= 1_000;
+  if (isLarge || isAboutCities(plan) || !random.chance(RESENDS_SHARE)) return plan;
+  return { ...plan, load: { ...plan.load, resends: random.pick([0.05, 0.15, 0.3]) } };
 }
 
 export function withoutNotes(plan: RunPlan): RunPlan {

@@ -75,6 +75,7 @@ const loadPlan = z.strictObject({
   overdrawing: SHARE.optional(),
   old: SHARE.optional(),
   repeats: SHARE,
+  resends: SHARE.optional(),
   shape: z.enum(['steady', 'bank day']),
   surge: z
     .strictObject({ perSecond: z.number().min(1).max(PER_SECOND_MAX), from: SHARE, to: SHARE })

@@ -157,6 +157,11 @@ export interface LoadPlan {
    */
   readonly repeats: number;
   /**
+   * Fraction of requests that resend parts of a recent request, which may be unanswered, in another
+   * order (sim/load/resends.ts). Not for plans with a promotion, which may lose the original.
+   */
+  readonly resends?: number;
+  /**
    * How the rate varies over time. A `bank day` has a salary peak and an end-of-day batch, with
    * `perSecond` as its mean.
    */

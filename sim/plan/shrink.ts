@@ -97,6 +97,7 @@ const SIMPLIFICATIONS: readonly ((plan: RunPlan) => RunPlan | null)[] = [
       'notes',
       'old',
       'repeats',
+      'resends',
       'crossings',
     ] as const
   ).map(

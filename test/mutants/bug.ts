@@ -51,6 +51,8 @@ export interface SwarmBug extends Bug {
    * plans.
    */
   readonly notes?: true;
+  /** Makes the hunt use only plans with resends of parts of requests, which other hunts strip. */
+  readonly resends?: true;
 }
 
 /** The edit that plants a bug: `text` replaces the characters from `start` to `end` of the file. */

@@ -235,6 +235,14 @@ export const SWARM_BUGS = allOf<SwarmBug>({
       replace: 'idStatus === IdStatus.open) return TransferStatus.exists',
     },
     {
+      name: 'exists-before-the-money',
+      fault: 'A member that is resent alone gets `exists` while the first unit has its chain open.',
+      in: 'mayBeEarly',
+      find: 'isFlagged ||',
+      replace: '',
+      resends: true,
+    },
+    {
       name: 'answer-without-epoch',
       fault: 'A home unit posts what a far unit of a later epoch has booked, and seals later.',
       in: 'completeOf',

@@ -21,6 +21,7 @@ export interface HuntRun {
   readonly calm: boolean;
   readonly plans: SwarmMode | null;
   readonly notes: boolean;
+  readonly resends: boolean;
 }
 
 export interface Caught {
@@ -38,11 +39,13 @@ for (const run of runs) {
 }
 
 /** Returns what the run's first check saw, or null. */
-function hunt({ seed, calm, plans, notes }: HuntRun): Caught | null {
+function hunt({ seed, calm, plans, notes, resends }: HuntRun): Caught | null {
   const drawn =
     plans === null ? withoutCoalescing(drawPlanWithoutBootClock(seed)) : SMALL_PLANS[plans](seed);
   if (notes && drawn.load.notes === undefined) return null;
-  const noted = notes ? drawn : withoutNotes(drawn);
+  if (resends && drawn.load.resends === undefined) return null;
+  const resent = resends ? drawn : { ...drawn, load: { ...drawn.load, resends: 0 } };
+  const noted = notes ? resent : withoutNotes(resent);
   const plan = withoutSpareUnits(plans === 'horizons' ? noted : withoutArchiving(noted));
   const archives = plan.faults.filter(({ what }) => what.kind === 'archive');
   const [first] = findingsOf(calm ? { ...plan, faults: archives } : plan);

@@ -65,9 +65,13 @@ export async function huntNone(copy: string, options: HuntOptions): Promise<Hunt
 }
 
 function runsOf({ firstSeed, calmSeeds }: HuntOptions, bug?: SwarmBug): HuntRun[] {
-  const [plans, notes] = [bug?.plans ?? null, bug?.notes === true];
+  const load = {
+    plans: bug?.plans ?? null,
+    notes: bug?.notes === true,
+    resends: bug?.resends === true,
+  };
   const all = (seeds: number, calm: boolean) =>
-    Array.from({ length: seeds }, (_, i) => ({ seed: firstSeed + i, calm, plans, notes }));
+    Array.from({ length: seeds }, (_, i) => ({ seed: firstSeed + i, calm, ...load }));
   return [...all(calmSeeds, true), ...all(SEEDS_MAX, false)];
 }
 
