@@ -35,7 +35,7 @@ export const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   bank: ['client'],
   sim: ['server/books', 'server/core', 'consensus', 'ledger', 'proto'],
   'tools/terminal': ['server/core', 'client', 'proto'],
-  'tools/cluster': ['server/system', 'server/core', 'client'],
+  'tools/cluster': ['server/system', 'server/core', 'client', 'proto'],
   'tools/local': ['server/audit', 'server/system', 'server/core'],
   'tools/audit': ['tools/cluster', 'tools/local', 'tools/terminal', ...STORAGE, 'client'],
   'tools/backup': ['proto', 'package', ...SERVER],

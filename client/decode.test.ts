@@ -159,6 +159,7 @@ describe('responses that protobufjs encodes', () => {
       ailment: 'clock off',
       clockErrorMs: -700,
       refusedPeers: [{ serverId: 300, reason: 'other founders' }],
+      dnsProblems: ['the DNS lookup of a takes over 1 s'],
       recoveries: [
         { unitId: 2, lastIndex: 5, heldIndex: 2 ** 45, goalIndex: 7, leaderServerId: 3 },
         { unitId: 0, lastIndex: 0, heldIndex: 0, goalIndex: 0, leaderServerId: 0 },

@@ -1,4 +1,5 @@
 import { PauseHistory } from '../proto/flow/pause-history.ts';
+import { resolver } from '../proto/resolver.ts';
 import { ClusterPin, type Succession } from './cluster-pin.ts';
 import type { CallEnd } from './connection/call-end.ts';
 import { Connection } from './connection/connection.ts';
@@ -171,6 +172,8 @@ export class ServerPool {
   connection(address: string, failures: number): Connection {
     const existing = this.#connections.get(address);
     if (existing !== undefined) return existing;
+    // Look up all servers now, because a name server may be lost together with this server.
+    if (!this.#hasAnswer) void resolver.waitForAddresses(this.picker.addresses);
     const connection: Connection = new Connection({
       address,
       connectTimeoutMs: this.timeoutMs(this.#silenceTimeoutMs, failures),

@@ -352,6 +352,8 @@ export interface Topology {
    * with the reason.
    */
   readonly refusedPeers: readonly { readonly serverId: number; readonly reason: string }[];
+  /** One sentence for each host name whose DNS lookups on the answering server are slow or fail. */
+  readonly dnsProblems?: readonly string[];
   /**
    * The answering server's replicas that are missing entries because its log is corrupt. Unit 0 is
    * the cluster registry.

@@ -8,6 +8,11 @@ import { setFlagsFromString } from 'node:v8';
 setFlagsFromString('--max-inlined-bytecode-size-cumulative=3000');
 setFlagsFromString('--max-inlined-bytecode-size=800');
 
+// DNS lookups may take half of libuv's thread pool, by default 2 of 4 threads. With 8, the names of
+// 4 servers are looked up at once, and 4 threads remain for files. libuv reads this at the pool's
+// first use, or when a server re-executes itself.
+process.env.UV_THREADPOOL_SIZE ??= '8';
+
 // Compilation takes half of a server's start-up time, so cache the compiled code for restarts. The
 // cache is per user: an installed package may be read-only, and anyone who can write to the cache
 // controls what code runs.

@@ -4,7 +4,15 @@ import { COMMAND_GROUPS } from './commands.ts';
 
 /** Runs the `evenkeel` command. */
 export async function main(): Promise<void> {
-  await runCommandLine(await commandsFor(process.argv.slice(2)));
+  await runCommandLine([useResolver, ...(await commandsFor(process.argv.slice(2)))]);
+}
+
+/** Installs the caching DNS resolver before any command runs. Help texts don't need to load it. */
+function useResolver(program: Command): void {
+  program.hook('preAction', async () => {
+    const { installResolver } = await import('../server/system/net/install-resolver.ts');
+    installResolver();
+  });
 }
 
 /** Returns the commander program with every command loaded. */

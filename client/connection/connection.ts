@@ -2,6 +2,7 @@ import http2 from 'node:http2';
 import { connect, type Socket } from 'node:net';
 import { connect as connectTls, type SecureContext } from 'node:tls';
 import type { PauseHistory } from '../../proto/flow/pause-history.ts';
+import { resolver } from '../../proto/resolver.ts';
 import { ANY_CLUSTER, ClusterHeader, TRACE_HEADER } from '../../proto/trailers.ts';
 import type { ClusterPin, Succession } from '../cluster-pin.ts';
 import { isCallerRefused } from '../error.ts';
@@ -83,7 +84,9 @@ export class Connection {
   constructor(options: ConnectionOptions) {
     const { address, silenceTimeoutMs, connectTimeoutMs } = options;
     this.#options = options;
-    const target = hostAndPort(address);
+    // An attempt may time out during a slow lookup, so that the next server is tried meanwhile. The
+    // lookup goes on, and a later attempt uses its result.
+    const target = { ...hostAndPort(address), lookup: resolver.lookup };
     const secure = options.tls?.optionsFor(target.host);
     this.#tlsContext = secure?.secureContext;
     this.#socket = (secure ? connectTls({ ...target, ...secure }) : connect(target)).setNoDelay();
@@ -108,7 +111,8 @@ export class Connection {
       onDead: () => this.destroy(`silent for ${silenceTimeoutMs} ms`),
     });
     const timer = setTimeout(
-      () => this.destroy(`no connection within ${connectTimeoutMs} ms`),
+      () =>
+        this.destroy(resolver.explain(`no connection within ${connectTimeoutMs} ms`, target.host)),
       connectTimeoutMs,
     );
     let hasSettings = false;

@@ -1,6 +1,7 @@
 import http2 from 'node:http2';
 import { connect } from 'node:net';
 import { hostAndPort } from '../../client/connection/address.ts';
+import { resolver } from '../../proto/resolver.ts';
 import { FailedError } from '../../tools/terminal/exit.ts';
 
 /** Time without a sign of life from any server, after which a command prints that it is waiting. */
@@ -57,7 +58,7 @@ export async function withProbe<T>(
   );
   const notice = setTimeout(() => {
     const limit = wait === null ? '' : `, for up to ${wait.ms / 1_000} s`;
-    console.error(`waiting for an answer from ${addresses.join(', ')}${limit}`);
+    console.error(resolver.explain(`waiting for an answer from ${addresses.join(', ')}${limit}`));
   }, SILENT_MS);
   // A live HTTP/2 server sends its SETTINGS frame unprompted.
   for (const session of sessions) session.once('remoteSettings', () => clearTimeout(notice));

@@ -1,4 +1,5 @@
 import { ClientError, EvenkeelClient, type Topology } from '../../client/index.ts';
+import { resolver } from '../../proto/resolver.ts';
 import { type TopologyResult, topologiesOf } from '../../tools/health/topology-result.ts';
 import { FailedError } from '../../tools/terminal/exit.ts';
 import { addressesOf } from './addresses.ts';
@@ -65,6 +66,7 @@ export async function queryServer(
   flags: ServersFlags,
   onError?: (error: unknown) => void,
 ): Promise<TopologyResult> {
+  await resolver.waitForAddresses([address]);
   const client = new EvenkeelClient({
     addresses: [address],
     ...clientCredentials(flags),

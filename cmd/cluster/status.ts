@@ -99,6 +99,8 @@ export function statusText(results: readonly TopologyResult[]): string {
       problems.push(
         `server ${serverId} and server ${peer.serverId} don't hear each other: ${peer.reason}`,
       );
+    for (const problem of result.topology.dnsProblems ?? [])
+      problems.push(`server ${serverId}: ${problem}`);
     if (ailment !== '')
       problems.push(`server ${serverId} ${healthProblemText(ailment, clockErrorMs)}`);
     if (ailment !== 'clock off' && Math.abs(clockErrorMs) > CLOCK_OFF_MS_MAX)

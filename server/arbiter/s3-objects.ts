@@ -1,3 +1,4 @@
+import { resolver } from '../../proto/resolver.ts';
 import { s3Settings } from '../system/store/s3-settings.ts';
 import { S3Store } from '../system/store/s3-store.ts';
 import { shortLine } from '../system/text/plain-text.ts';
@@ -25,7 +26,12 @@ export class S3Objects implements ArbiterStore {
   readonly #stores = new Map<string, Promise<S3Store>>();
 
   async read(url: string, name: string): Promise<string | null> {
-    const bytes = await this.#send(url, READ_MS_MAX, (store) => store.get(name, RECORD_BYTES_MAX));
+    const get = () => this.#send(url, READ_MS_MAX, (store) => store.get(name, RECORD_BYTES_MAX));
+    // A slow first DNS lookup uses up the timeout, and `promote` makes only one attempt.
+    const bytes = await get().catch(async (error: unknown) => {
+      if (await resolver.waitForUnresolved()) return get();
+      throw error;
+    });
     return bytes?.toString() ?? null;
   }
 
@@ -56,7 +62,7 @@ export class S3Objects implements ArbiterStore {
     let isLate = false;
     const timer = setTimeout(() => {
       isLate = true;
-      late.reject(new Error(`${url} has not answered within ${msMax} ms`));
+      late.reject(new Error(resolver.explain(`${url} has not answered within ${msMax} ms`)));
       this.close([url]);
     }, msMax);
     try {

@@ -1,7 +1,9 @@
 import { parentPort } from 'node:worker_threads';
+import { installResolver } from '../system/net/install-resolver.ts';
 import { S3Objects } from './s3-objects.ts';
 import type { BucketRequest, BucketResponse } from './thread.ts';
 
+installResolver();
 const objects = new S3Objects();
 const port = parentPort!;
 

@@ -10,6 +10,7 @@ import { frame } from '../../client/connection/frames.ts';
 import type { TlsOptions } from '../../client/index.ts';
 import { ServerPool } from '../../client/server-pool.ts';
 import { awaitOpen } from '../../client/unary.ts';
+import { resolver } from '../../proto/resolver.ts';
 import { encodeMessage } from '../../server/core/codec/messages.ts';
 import {
   CALL_MS_MAX,
@@ -91,6 +92,7 @@ export class UserCalls implements GrpcCalls {
     request: MessageInitShape<Input>,
     withinMs = CALL_MS_MAX,
   ): Promise<MessageShape<Output>> {
+    await resolver.waitForAddresses([address]);
     const late = AbortSignal.timeout(Math.ceil(withinMs));
     try {
       const [response] = await Array.fromAsync(

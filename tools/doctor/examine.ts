@@ -1,3 +1,4 @@
+import { resolver } from '../../proto/resolver.ts';
 import { inspectServer } from '../../server/node/process/inspect-server.ts';
 import { namedServers } from '../../server/node/process/members.ts';
 import { loadConfig, type ServerConfig } from '../../server/system/config/config.ts';
@@ -14,6 +15,8 @@ import { openFilesFinding, openFilesMax } from './open-files.ts';
 import { portFindings } from './ports.ts';
 import { responsesOf } from './responses.ts';
 import { serverFindings, versionFindings } from './servers.ts';
+
+const DNS_HINT = 'see docs/operate/troubleshoot.md#dns-is-slow-or-fails';
 
 /**
  * Runs all checks of `evenkeel doctor` for one server's configuration, which is loaded as the
@@ -67,6 +70,7 @@ export async function runDoctor(
     ...exposureFindings(config, visits),
     ...bankFindings(config, visits),
     ...serverFindings(config, keys, own!, others),
+    ...resolver.problems().map((problem) => warn('names', problem, DNS_HINT)),
     ...versionFindings(config, visits),
     ...clockFindings(config, visits),
   ];

@@ -502,7 +502,10 @@ type GetTopologyResponse struct {
 	ClockJumpMs uint64 `protobuf:"varint,45,opt,name=clock_jump_ms,json=clockJumpMs,proto3" json:"clock_jump_ms,omitempty"`
 	// The answering server's consensus timeouts, and the round-trip times to its peers. Absent from
 	// releases up to 0.4.0.
-	Timing        *Timing `protobuf:"bytes,46,opt,name=timing,proto3" json:"timing,omitempty"`
+	Timing *Timing `protobuf:"bytes,46,opt,name=timing,proto3" json:"timing,omitempty"`
+	// One sentence for each host name whose DNS lookups on the answering server are slow or fail. Empty
+	// from releases up to 0.5.0.
+	DnsProblems   []string `protobuf:"bytes,60,rep,name=dns_problems,json=dnsProblems,proto3" json:"dns_problems,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -778,6 +781,13 @@ func (x *GetTopologyResponse) GetClockJumpMs() uint64 {
 func (x *GetTopologyResponse) GetTiming() *Timing {
 	if x != nil {
 		return x.Timing
+	}
+	return nil
+}
+
+func (x *GetTopologyResponse) GetDnsProblems() []string {
+	if x != nil {
+		return x.DnsProblems
 	}
 	return nil
 }
@@ -5198,7 +5208,7 @@ const file_evenkeel_v1_cluster_proto_rawDesc = "" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12)\n" +
 	"\x10before_timestamp\x18\x02 \x01(\x06R\x0fbeforeTimestamp\"\x14\n" +
 	"\x12ReportFeedResponse\"\x14\n" +
-	"\x12GetTopologyRequest\"\xe0\v\n" +
+	"\x12GetTopologyRequest\"\x83\f\n" +
 	"\x13GetTopologyResponse\x12\x1d\n" +
 	"\n" +
 	"cluster_id\x18\x01 \x01(\tR\tclusterId\x12)\n" +
@@ -5239,7 +5249,8 @@ const file_evenkeel_v1_cluster_proto_rawDesc = "" +
 	"\ftime_unknown\x18/ \x01(\bR\vtimeUnknown\x12#\n" +
 	"\rmovable_clock\x18, \x01(\bR\fmovableClock\x12\"\n" +
 	"\rclock_jump_ms\x18- \x01(\x04R\vclockJumpMs\x12+\n" +
-	"\x06timing\x18. \x01(\v2\x13.evenkeel.v1.TimingR\x06timing\"\xf0\x02\n" +
+	"\x06timing\x18. \x01(\v2\x13.evenkeel.v1.TimingR\x06timing\x12!\n" +
+	"\fdns_problems\x18< \x03(\tR\vdnsProblems\"\xf0\x02\n" +
 	"\x06Timing\x12\x17\n" +
 	"\atick_ms\x18\x01 \x01(\rR\x06tickMs\x12!\n" +
 	"\fheartbeat_ms\x18\x02 \x01(\rR\vheartbeatMs\x12&\n" +

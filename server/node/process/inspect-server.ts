@@ -8,6 +8,7 @@ import { connect, type Socket } from 'node:net';
 import { type DescMessage, fromBinary, type MessageShape } from '@bufbuild/protobuf';
 import { Audit } from '../../../proto/evenkeel/v1/audit_pb.ts';
 import { Cluster, type GetTopologyResponse } from '../../../proto/evenkeel/v1/cluster_pb.ts';
+import { resolver } from '../../../proto/resolver.ts';
 import { securePeer, WrongCallee } from '../../system/net/dial.ts';
 import { hostAndPort } from '../../system/net/host-and-port.ts';
 import { readUpTo } from '../../system/net/read-up-to.ts';
@@ -87,6 +88,7 @@ export async function inspectServer(
       tcp.destroy();
     }
   };
+  await resolver.waitForAddresses([row.address, row.peerAddress]);
   const [users, peers] = await Promise.all([
     at(row.address, (socket) => fetchFacts(socket, self)),
     at(row.peerAddress, () => null),

@@ -1,6 +1,7 @@
 // The optional ports of a server. Each `open…` function returns null if its port is not configured.
 
 import { Cluster } from '../../../proto/evenkeel/v1/cluster_pb.ts';
+import { resolver } from '../../../proto/resolver.ts';
 import { serveConsole } from '../../api/console/console.ts';
 import { type JsonPort, serveJson } from '../../api/http/port.ts';
 import { DayBacklog } from '../../api/metrics/day-backlog.ts';
@@ -56,8 +57,12 @@ export async function openMetrics(parts: ProcessParts): Promise<OpenPort | null>
     ...metricSourcesOf(parts, topologyOf(parts)),
     backlog: core.registry.group.serving ? backlog.poll() : null,
   });
+  const whyNotReady = (): string | null => {
+    const reason = isStopping() ? STOPPING : readiness.whyNotReady(performance.now());
+    return reason && resolver.explain(reason);
+  };
   return serveEndpoint(metricsListen, tls, {
-    whyNotReady: () => (isStopping() ? STOPPING : readiness.whyNotReady(performance.now())),
+    whyNotReady,
     scrape: async (request) => (isStopping() ? notReady(STOPPING) : scrape(request, auth, sources)),
     onDefect: logDefect(log, 'a scrape or probe'),
   });

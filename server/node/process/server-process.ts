@@ -6,6 +6,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { Server as GrpcServer } from '@grpc/grpc-js';
 import { PROBE_MS_MAX } from '../../../proto/arbiter.ts';
 import { Cluster } from '../../../proto/evenkeel/v1/cluster_pb.ts';
+import { resolver } from '../../../proto/resolver.ts';
 import { type AccessControl, type AccessOptions, openAccess } from '../../api/access/access.ts';
 import { Issuers } from '../../api/access/issuers.ts';
 import { WriteTimes } from '../../api/console/write-times.ts';
@@ -49,6 +50,7 @@ import { FlushThread } from '../../system/files/flush-thread.ts';
 import { assertNotPromoted } from '../../system/files/promoted-folder.ts';
 import { assertNotRefused, endReadmission } from '../../system/files/refused-folder.ts';
 import { bind } from '../../system/net/bind.ts';
+import { installResolver } from '../../system/net/install-resolver.ts';
 import { ServerCalls } from '../../system/net/server-calls.ts';
 import type { ServerTls } from '../../system/tls/server-tls.ts';
 import { reviewJump, wallMs } from '../../system/wall-clock.ts';
@@ -174,6 +176,7 @@ export class ServerProcess {
       assertRestoredBooks(config, AuditKeys.read(audit.secretFile));
     }
     const tls = await openTls(config, log);
+    await startResolver(config, log);
     await refuseIfSuperseded(config, tls);
     await refuseSkippedRelease(config, tls);
     const issuers = await Issuers.open(config.access, log);
@@ -523,6 +526,7 @@ export class ServerProcess {
     this.#peers.followRegistry();
     this.links.start();
     this.#peers.notifyPredecessors();
+    await resolver.waitForAddresses(this.#peers.members.map(({ peerAddress }) => peerAddress));
     await within(HANDSHAKE_MS_MAX, () => this.links.hasTriedAll || this.#superseded !== null);
     if (this.#superseded !== null) throw await this.#superseded;
   }
@@ -618,6 +622,16 @@ export class ServerProcess {
     this.#core.stop();
     this.#onFatal(error);
   }
+}
+
+/**
+ * Installs the caching resolver, and looks up the configured servers' names all at once. The checks
+ * at startup have short timeouts, which a slow lookup would use up.
+ */
+async function startResolver({ servers }: ServerConfig, log: LogLine): Promise<void> {
+  installResolver();
+  resolver.onProblem = (problem) => log('warn', problem);
+  await resolver.waitForAddresses(servers.flatMap((one) => [one.peerAddress, one.address]));
 }
 
 function booksFolder(dataFolder: string): string {

@@ -11,6 +11,7 @@ import {
   Role,
   Survives,
 } from '../../../proto/evenkeel/v1/cluster_pb.ts';
+import { resolver } from '../../../proto/resolver.ts';
 import { consoleAddressOf } from '../../api/console/addresses.ts';
 import { ledgerInfoOf } from '../../api/services/cluster.ts';
 import { arbiterStatusOf } from '../../arbiter/host.ts';
@@ -110,6 +111,7 @@ export function baseTopologyOf(
       .stats()
       .filter(({ id, refusal }) => refusal !== '' && servers.some((row) => row.id === id))
       .map(({ id, refusal }) => ({ serverId: id, reason: refusal })),
+    dnsProblems: resolver.problems(),
     recoveries: core.recovering.map(recoveryView),
     ruleVersion: release.ruleVersion,
     clusterVersion: core.version.current,

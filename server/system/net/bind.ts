@@ -1,8 +1,8 @@
 import { subscribe, unsubscribe } from 'node:diagnostics_channel';
-import { lookup } from 'node:dns/promises';
 import type { Http2Server } from 'node:http2';
 import { createServer, type Server as NetServer, type Socket } from 'node:net';
 import { type Server, ServerCredentials } from '@grpc/grpc-js';
+import { resolver } from '../../../proto/resolver.ts';
 import { EvenkeelError } from '../../core/error.ts';
 import { hostAndPort } from './host-and-port.ts';
 
@@ -78,7 +78,7 @@ export async function listenOnAll(
   onConnection: (socket: Socket) => void,
 ): Promise<NetServer[]> {
   const { host, port } = hostAndPort(address);
-  const found = await lookup(host, { all: true }).catch((cause: unknown) => {
+  const found = await resolver.resolve(host).catch((cause: unknown) => {
     throw cannotListen(address, cause);
   });
   const attempts = await Promise.allSettled(
@@ -95,10 +95,8 @@ export async function listenOnAll(
 }
 
 function cannotListen(address: string, cause: unknown): EvenkeelError {
-  const { message } = cause as Error;
-  return new EvenkeelError(
-    'port_in_use',
-    `can't listen on ${address}: ${message}. Is another server running there?`,
-    { cause },
-  );
+  const { message, syscall } = cause as NodeJS.ErrnoException;
+  const hint = syscall === 'getaddrinfo' ? '' : '. Is another server running there?';
+  const text = `can't listen on ${address}: ${message}${hint}`;
+  return new EvenkeelError('port_in_use', text, { cause });
 }

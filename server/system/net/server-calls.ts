@@ -25,6 +25,8 @@ const OPTIONS = {
   // would cosign nothing until then.
   'grpc.initial_reconnect_backoff_ms': 100,
   'grpc.max_reconnect_backoff_ms': RECONNECT_MS_MAX,
+  // By default a server that has moved to another IP address would be followed only after 30 s.
+  'grpc.dns_min_time_between_resolutions_ms': RECONNECT_MS_MAX,
   // Servers reach each other directly. A proxy in their environment is meant for buckets and token
   // keys.
   'grpc.enable_http_proxy': 0,
