@@ -22,6 +22,7 @@ const NOT_LIVE: Readonly<Record<Exclude<FaultKind, AdminOp['kind']>, string | nu
   crash: null,
   stop: null,
   pause: null,
+  'slow lookup': "servers on this machine use IP addresses, so they don't ask DNS",
   'slow cpu': 'all processes share the cores of this machine',
   wipe: 'a server whose disk is gone must be replaced by one with a new id',
   restore: VOLUME,

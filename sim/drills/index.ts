@@ -32,6 +32,7 @@ import { rollingRestart } from './rolling-restart.ts';
 import { rollingUpgrade } from './rolling-upgrade.ts';
 import { serverCrash } from './server-crash.ts';
 import { slowDisk } from './slow-disk.ts';
+import { slowDns } from './slow-dns.ts';
 import { serverClone, snapshotRestore } from './snapshots.ts';
 import { starved } from './starved.ts';
 import { zoneLoss, zoneLossOf } from './zone-loss.ts';
@@ -63,6 +64,7 @@ export const DRILLS: readonly Drill[] = [
   clockJump,
   bootClock,
   doubleFault,
+  slowDns,
   bothCityZonesLost,
   cityLoss,
   citySilent,

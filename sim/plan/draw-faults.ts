@@ -60,6 +60,11 @@ class FaultDrawer {
     // Only a few attacks on a leader make the logs diverge, so they are drawn often.
     if (this.#random.chance(0.25)) faults.push(...this.#leaderHunt());
     for (let i = 0; i < count; i += 1) faults.push(...this.#pattern(this.#random.pick(patterns)));
+    // Slow lookups last for the whole run, because they take effect only when a server restarts.
+    if (this.#random.chance(0.2)) {
+      const ms = 1 + this.#random.below(this.#random.pick([500, 5_000]));
+      faults.push({ atMs: 0, forMs: null, what: { kind: 'slow lookup', at: this.#target(), ms } });
+    }
     return faults;
   }
 

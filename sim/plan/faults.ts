@@ -38,6 +38,9 @@ const PROCESSES = [
   // The machine freezes, and afterwards handles everything overdue at once. With `swallows`,
   // connection attempts get no response, and the clients that were connected to it restart.
   fault('pause', { ...AT, swallows: z.literal(true).optional() }),
+  // Each DNS lookup takes `ms`. A running process knows its peers' addresses, so only one that starts
+  // is affected: it can't connect to a peer, and no client can connect to it, for that time.
+  fault('slow lookup', { ...AT, ms: z.number().min(0).max(60_000) }),
   fault('slow cpu', { ...AT, times: FACTOR }),
   // The disk is lost. When the fault ends, operators replace the server with a new one in its zone.
   fault('wipe', AT),

@@ -127,7 +127,7 @@ describe('a plan', () => {
   });
 
   it('may have every kind of fault', () => {
-    expect(FAULT_KINDS).toHaveLength(46);
-    expect(new Set(FAULT_KINDS).size).toBe(46);
+    expect(FAULT_KINDS).toHaveLength(47);
+    expect(new Set(FAULT_KINDS).size).toBe(47);
   });
 });

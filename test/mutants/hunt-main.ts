@@ -48,7 +48,9 @@ function hunt({ seed, calm, plans, notes, resends }: HuntRun): Caught | null {
   const noted = notes ? resent : withoutNotes(resent);
   const plan = withoutSpareUnits(plans === 'horizons' ? noted : withoutArchiving(noted));
   const archives = plan.faults.filter(({ what }) => what.kind === 'archive');
-  const [first] = findingsOf(calm ? { ...plan, faults: archives } : plan);
+  // Slow lookups would change the runs of the seeds at which hunts begin.
+  const faults = plan.faults.filter(({ what }) => what.kind !== 'slow lookup');
+  const [first] = findingsOf({ ...plan, faults: calm ? archives : faults });
   if (first === undefined) return null;
   const [text = ''] = first.text.split('\n');
   return { check: first.check, text };

@@ -7,7 +7,10 @@ export interface ActiveFault {
   readonly what: Fault;
   /** The servers that the fault affects. For a network fault: those at either end of its links. */
   readonly servers: readonly ServerId[];
-  /** The directed links that a network fault affects. Empty for other faults. */
+  /**
+   * The directed links that a network fault affects, or that wait for a running DNS lookup. Empty
+   * for other faults.
+   */
   readonly links: readonly ServerLink[];
   /** Set by a `restore` once it has cut the power. It then keeps its servers down until it ends. */
   readonly isRestoring?: boolean;

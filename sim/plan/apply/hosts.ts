@@ -36,7 +36,10 @@ export function setHosts(world: World, active: readonly ActiveFault[]): void {
       loss: 1 - product(activeAt(here, id, 'lost bucket answers').map(({ share }) => 1 - share)),
     });
     const pauses = activeAt(here, id, 'pause');
-    host.swallowsConnections = pauses.some(({ swallows }) => swallows === true);
+    const isLookingUp = here.some(
+      ({ what, links }) => what.kind === 'slow lookup' && links.length > 0,
+    );
+    host.swallowsConnections = isLookingUp || pauses.some(({ swallows }) => swallows === true);
     if (pauses.length > 0) host.pause();
     else if (host.isPaused) host.resume();
   }

@@ -105,6 +105,27 @@ describe('faults of a plan', () => {
     expect(planned.records).toHaveLength(kinds.length);
   });
 
+  it('that slow lookups down cut a server off only after its restart, and only meanwhile', () => {
+    const at = { server: 2 };
+    const world = new World({ seed: SEED, units: 1 });
+    world.start();
+    const planned = new FaultInjector(world, SEED, [
+      { atMs: 0, forMs: null, what: { kind: 'slow lookup', at, ms: 500 } },
+      { atMs: 200, forMs: 100, what: { kind: 'crash', at } },
+    ]);
+    planned.schedule();
+    const startUs = world.scheduler.nowUs;
+    const stateAt = (ms: number): boolean[] => {
+      world.scheduler.run(startUs + ms * 1_000);
+      const cuts = [world.network.faults(2, 1).cut, world.network.faults(3, 2).cut];
+      return [...cuts, world.host(2).swallowsConnections, planned.records[0]!.bit];
+    };
+    expect(stateAt(199)).toEqual([false, false, false, false]);
+    expect(stateAt(301)).toEqual([true, true, true, true]);
+    expect(stateAt(799)).toEqual([true, true, true, true]);
+    expect(stateAt(801)).toEqual([false, false, false, true]);
+  });
+
   it('that are still active when the load ends are ended then', () => {
     const what = { kind: 'crash', at: { server: 1 } } as const;
     const { planned } = live([{ atMs: 200, forMs: null, what }], 1_500);

@@ -39,7 +39,10 @@ interface Started extends ActiveFault {
   readonly unitsHit: readonly number[];
   endedMs: number | null;
   isRestoring?: boolean;
-  /** Number of processes that the fault has ended. For a command: 1 once it was accepted. */
+  /**
+   * Number of processes that the fault has ended, or that slow lookups have delayed. For a command: 1
+   * once it was accepted.
+   */
   ended: number;
   /**
    * Value, when the fault started, of the counter of its effects, such as dropped messages. The
@@ -77,6 +80,7 @@ export class FaultInjector {
     this.#seed = seed;
     this.#faults = faults;
     this.#processes = new Supervisor(world);
+    this.#processes.onRestart = (server) => this.#beginLookups(server);
     this.promotion = new SimPromotion(world, this.#processes);
     this.archiving = new ArchiveOperator(
       world,
@@ -191,6 +195,28 @@ export class FaultInjector {
     fault.countAtEnd = countOfDamage(fault.what) === null ? this.#count(fault) : null;
     this.#recompute();
     reconnect(this.#world, fault);
+  }
+
+  /**
+   * Makes a process that is about to start wait for its first DNS lookups, if they are slow. The wait
+   * is a fault of its own, which cuts the server's links until it ends.
+   */
+  #beginLookups(server: ServerId): void {
+    const others = this.#world.machines.map(({ id }) => id).filter((id) => id !== server);
+    const links = others.flatMap((id) => [
+      { from: server, to: id },
+      { from: id, to: server },
+    ]);
+    for (const fault of this.#started) {
+      const { what, servers, endedMs } = fault;
+      if (what.kind !== 'slow lookup' || endedMs !== null || !servers.includes(server)) continue;
+      const wait: Started = { ...fault, servers: [server], links };
+      fault.ended += 1;
+      this.#active.push(wait);
+      this.#after(what.ms, `end of the lookups of ${server}`, () => this.#end(wait));
+      setLinks(this.#world, this.#active);
+      setHosts(this.#world, this.#active);
+    }
   }
 
   /** Performs the one-time action at a fault's start, such as a crash or a bit flip. */

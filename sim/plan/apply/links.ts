@@ -33,6 +33,7 @@ function withFault(faults: LinkFaults, what: Fault): LinkFaults {
   switch (what.kind) {
     case 'cut':
     case 'half-open':
+    case 'slow lookup':
       return { ...faults, cut: true };
     case 'clog':
       return { ...faults, clogged: true };
@@ -89,11 +90,11 @@ export function countOfLinks({ kind }: Fault): ((counts: LinkCounts) => number) 
 }
 
 /**
- * Reconnects the servers of a `cut` fault that has ended, unless another fault still partitions
- * them. After a `half-open` fault they must notice by themselves.
+ * Reconnects the servers of a `cut` or a lookup that has ended, unless another fault still
+ * partitions them. After a `half-open` fault they must notice by themselves.
  */
 export function reconnect(world: World, ended: ActiveFault): void {
-  if (ended.what.kind !== 'cut') return;
+  if (ended.what.kind !== 'cut' && ended.what.kind !== 'slow lookup') return;
   const done = new Set<string>();
   for (const { from, to } of ended.links) {
     const pair = `${Math.min(from, to)} ${Math.max(from, to)}`;

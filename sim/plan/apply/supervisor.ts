@@ -30,6 +30,8 @@ const POLL_US = 10_000;
 export class Supervisor {
   readonly #world: World;
   readonly replacements: Replacements;
+  /** Called just before a server's process is restarted. */
+  onRestart: (server: ServerId) => void = () => {};
   #active: readonly ActiveFault[] = [];
   /** Earliest restart time of each process that has exited on its own. */
   readonly #endedUntilUs = new Map<ServerId, number>();
@@ -129,6 +131,7 @@ export class Supervisor {
    * Tries to restart a server. Returns false if its disk is so damaged that it must be replaced.
    */
   #start(id: ServerId): boolean {
+    this.onRestart(id);
     try {
       this.#world.restart(id);
     } catch (error) {
