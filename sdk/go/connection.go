@@ -108,7 +108,11 @@ func (c *connection) greet(timeout time.Duration) *failure {
 	if err != nil {
 		return unsent(ErrInvalidArgument, err.Error())
 	}
+	asked := time.Now()
 	if f := c.probe(timeout); f != nil && !f.isFinal() {
+		if time.Since(asked) >= timeout*9/10 {
+			c.servers.openTimeouts.Add(1)
+		}
 		return f
 	}
 	return nil

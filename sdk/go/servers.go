@@ -6,6 +6,7 @@ import (
 	"errors"
 	"strconv"
 	"sync"
+	"sync/atomic"
 
 	"google.golang.org/grpc/metadata"
 )
@@ -18,6 +19,8 @@ type servers struct {
 	life context.Context
 	// slots is the semaphore of the concurrency limit, with one element for each call in progress.
 	slots chan struct{}
+	// openTimeouts counts the connections that have not opened in time since a server last answered.
+	openTimeouts atomic.Int64
 
 	mutex sync.Mutex
 	// clusterID is sent with every call. It is empty until it is configured or a server reports it.
@@ -39,7 +42,8 @@ func (s *servers) acquireSlot(ctx context.Context) bool {
 func (s *servers) releaseSlot() { <-s.slots }
 
 // use returns the open or opening connection to a server, and counts the caller among its users. The timeout
-// for opening doubles with each round of failed attempts at all servers.
+// for opening doubles with each round of failed attempts at all servers. Rounds of timeouts count across
+// calls, or else callers with short deadlines would never outlast a slow DNS lookup.
 func (s *servers) use(address string, round int) *connection {
 	s.mutex.Lock()
 	defer s.mutex.Unlock()
@@ -54,6 +58,7 @@ func (s *servers) use(address string, round int) *connection {
 			defer s.mutex.Unlock()
 			delete(s.all, c)
 		})
+		round = max(round, int(s.openTimeouts.Load())/len(s.route.targets))
 		go c.run(c.silence << min(round, 4))
 	}
 	c.users.Add(1)
@@ -91,6 +96,7 @@ func (s *servers) learn(sent string, headers metadata.MD, from *connection) {
 	if id == "" {
 		return
 	}
+	s.openTimeouts.Store(0)
 	s.mutex.Lock()
 	defer s.mutex.Unlock()
 	s.clusterID = cmp.Or(s.clusterID, id)

@@ -74,3 +74,23 @@ export async function unreadyServer(defer: Defer, ending?: OutgoingHttpHeaders) 
   server.address = `127.0.0.1:${(listener.address() as AddressInfo).port}`;
   return server;
 }
+
+/** Passes each connection on to a server after `delayMs`, as if a DNS lookup took that long. */
+export async function slowOpeningLinkTo(
+  defer: Defer,
+  address: string,
+  delayMs: number,
+): Promise<string> {
+  const listener = createServer((near) => {
+    const timer = setTimeout(() => {
+      const far = createConnection(Number(address.split(':')[1]), '127.0.0.1');
+      near.pipe(far).pipe(near);
+      far.on('error', () => near.destroy());
+      near.on('close', () => far.destroy());
+    }, delayMs);
+    near.on('error', () => {}).on('close', () => clearTimeout(timer));
+  });
+  defer(() => void listener.close());
+  await once(listener.listen(0, '127.0.0.1'), 'listening');
+  return `127.0.0.1:${(listener.address() as AddressInfo).port}`;
+}

@@ -35,7 +35,7 @@ import {
   WHY_SKIPPED,
 } from './driver.ts';
 import { blocksOf, INSTALL_MS, projectOf, sh } from './projects.ts';
-import { linkTo, scriptedServer, unreadyServer } from './stand-ins.ts';
+import { linkTo, scriptedServer, slowOpeningLinkTo, unreadyServer } from './stand-ins.ts';
 
 const WAIT_MS = 90_000;
 const CALLERS = 20;
@@ -266,6 +266,22 @@ describe.skipIf(WHY_SKIPPED !== null)(
       for (const address of ['127.0.0.1:65536', '127.0.0.1:65535+127.0.0.1:65536'])
         expect(await driverOf(name, address).ask('ping')).toMatch(/^ended: .*65536.*host:port/s);
     });
+
+    test.each(['Go', 'Python'] as const)(
+      '%s opens a connection that takes longer than any call waits',
+      async (name) => {
+        const server = await unreadyServer(onTestFinished);
+        const addresses = [await slowOpeningLinkTo(onTestFinished, server.address, 1_500)];
+        const driver = new Driver(onTestFinished, programs.get(name)!, {
+          addresses,
+          timeoutMs: 700,
+        });
+        await until('a call to arrive', WAIT_MS, async () => {
+          await driver.ask('account', id());
+          return server.calls > 0;
+        });
+      },
+    );
 
     test('closing the client for Java sends no call that was still queued', async () => {
       const server = await unreadyServer(onTestFinished);

@@ -44,15 +44,19 @@ class Servers:
         self.connections: set[Connection] = set()
         self.slots = asyncio.Semaphore(_CALLS_MAX)
         self.closed = asyncio.Event()
+        # The number of connections that have not opened in time since a server last answered.
+        self.open_timeouts = 0
         self._newest: dict[str, Connection] = {}
 
     def connection(self, address: str, rounds: int) -> "Connection":
         """Returns the open or opening connection to a server.
 
-        The timeout for opening doubles with each round of failed attempts at all servers.
+        The timeout for opening doubles with each round of failed attempts at all servers. Rounds
+        of timeouts count across calls, or else short calls would never outlast a slow DNS lookup.
         """
         known = self._newest.get(address)
         if known is None or not known.is_usable():
+            rounds = max(rounds, self.open_timeouts // self.route.size)
             known = Connection(self, address, self.options["silence_timeout"] * 2 ** min(rounds, 4))
             self._newest[address] = known
             self.connections.add(known)
@@ -68,6 +72,8 @@ class Servers:
         """
         told, resend_from = headers.get("evenkeel-cluster"), headers.get("evenkeel-resend-from", "")
         self.cluster_id = self.cluster_id or told
+        if told is not None:
+            self.open_timeouts = 0
         if told is None or sent != self.cluster_id or not resend_from.isdecimal():
             return
         self.cluster_id = told
@@ -171,8 +177,11 @@ class Connection:
 
     async def _live(self, greeting_s: float) -> None:
         try:
+            started = time.monotonic()
             failure = await self._open() or await self._probe(greeting_s)
             if failure is not None and not failure.is_final:
+                if time.monotonic() - started >= 0.9 * greeting_s:
+                    self._servers.open_timeouts += 1
                 self._servers.route.lost(self.address)
                 self.refusal = replace(failure, nothing_done=True)
                 return

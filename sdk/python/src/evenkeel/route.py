@@ -52,6 +52,7 @@ class Route:
             for number, group in enumerate(groups)
             for i, address in enumerate(random.SystemRandom().sample(group, len(group)))
         ]
+        self.size = len(self._targets)
         self._is_serving = is_serving
         self._preferred = self._targets[0]
         self._batches = 0
