@@ -3,9 +3,8 @@ import { EvenkeelClient } from '../../client/index.ts';
 import { MisuseError } from '../../tools/terminal/exit.ts';
 import { addressesOf } from './addresses.ts';
 import { clientCredentials, withCredentials } from './credentials.ts';
-import { withHint } from './hints.ts';
 import { withOutage } from './outage.ts';
-import { type RetryWait, withProbe } from './probe.ts';
+import { type RetryWait, withHint, withProbe } from './probe.ts';
 import type { ServersFlags } from './servers-flags.ts';
 
 /** Default `--wait`: how long a command retries against a cluster that does not respond. */

@@ -1,6 +1,7 @@
 import http2 from 'node:http2';
 import { connect } from 'node:net';
 import { hostAndPort } from '../../client/connection/address.ts';
+import { ClientError, type ClientErrorCode } from '../../client/index.ts';
 import { resolver } from '../../proto/resolver.ts';
 import { FailedError } from '../../tools/terminal/exit.ts';
 
@@ -9,6 +10,14 @@ const SILENT_MS = 1_500;
 
 export const OUTAGE_HINT =
   'bring the servers back; if you cannot, read docs/operate/troubleshoot.md#most-servers-are-gone';
+
+const HINTS: Readonly<Partial<Record<ClientErrorCode, string>>> = {
+  unavailable: "'evenkeel unit list' shows which servers answer, and which units have a leader",
+  unauthenticated:
+    'identify yourself with --tls-cert and --tls-key, or with --token-file; both need --tls-ca',
+  permission_denied: "'evenkeel access whoami' shows your name and your grants",
+  untrusted_server: '--tls-ca and --tls-server-name say which servers to trust',
+};
 
 /** The value of `--wait`: how long a command keeps retrying. */
 export interface RetryWait {
@@ -38,6 +47,13 @@ export class NoServerError extends FailedError {
     });
     this.refusals = refusals;
   }
+}
+
+/** Wraps a `ClientError` with advice for command-line users, if there is any for its code. */
+export function withHint(error: unknown): unknown {
+  if (!(error instanceof ClientError)) return error;
+  const hint = HINTS[error.code];
+  return hint === undefined ? error : new FailedError(error.message, { cause: error, hint });
 }
 
 /**

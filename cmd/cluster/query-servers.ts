@@ -4,8 +4,7 @@ import { type TopologyResult, topologiesOf } from '../../tools/health/topology-r
 import { FailedError } from '../../tools/terminal/exit.ts';
 import { addressesOf } from './addresses.ts';
 import { clientCredentials } from './credentials.ts';
-import { withHint } from './hints.ts';
-import { OUTAGE_HINT, withProbe } from './probe.ts';
+import { OUTAGE_HINT, withHint, withProbe } from './probe.ts';
 import type { ServersFlags } from './servers-flags.ts';
 
 /** How long to retry one server before it is reported as not responding. */
