@@ -405,8 +405,8 @@ export class EvenkeelClient {
    * Yields the events of a unit in their order: first those since the given time or cursor, and
    * then live ones, until the reader stops or `signal` is aborted.
    *
-   * It continues with another server when one is lost, and rejects if no server could be reached
-   * during the retry window. A slow reader misses nothing.
+   * It continues with another server when one is lost or falls behind, and rejects if no server
+   * could serve it during the retry window. A slow reader misses nothing.
    *
    * @example
    * ```ts

@@ -299,6 +299,13 @@ export const FEED_ROWS_MAX = 1_024;
  * accounts are looked up again.
  */
 export const FEED_ACCOUNTS_MAX = 65_536;
+/** Interval at which a replica that serves a change feed asks for its unit's commit index. */
+export const REPLICA_CONFIRM_MS = 1_000;
+/**
+ * Lag behind the unit's commit index at which a replica's change feeds are ended, so that their
+ * clients move to another server. It is longer than a failover takes.
+ */
+export const REPLICA_STALE_MS = 5_000;
 
 /**
  * Resend timeout of an unanswered request, as a multiple of the unit's recent response time. It

@@ -3334,6 +3334,9 @@ export const Ledger: GenService<{
    * away. The trailer `evenkeel-servers` then lists the addresses of the servers that have one, separated by
    * commas.
    *
+   * Also ends with UNAVAILABLE, after the events that this server has, if its replica is 5 s behind the unit's
+   * leader or has reached no leader for that long. Resume at another server.
+   *
    * @generated from rpc evenkeel.v1.Ledger.WatchEvents
    */
   watchEvents: {

@@ -230,6 +230,9 @@ type LedgerClient interface {
 	// Fails with UNAVAILABLE (`no_copy`) if this server has no replica of the unit, or when the replica moves
 	// away. The trailer `evenkeel-servers` then lists the addresses of the servers that have one, separated by
 	// commas.
+	//
+	// Also ends with UNAVAILABLE, after the events that this server has, if its replica is 5 s behind the unit's
+	// leader or has reached no leader for that long. Resume at another server.
 	WatchEvents(ctx context.Context, in *WatchEventsRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[WatchEventsResponse], error)
 	// Erases the notes of 1 to 256 transfers, except for their value days. The transfers and all audit proofs
 	// stay valid. Needs the role `compliance` in their ledgers, and an answer from every unit. It can be
@@ -578,6 +581,9 @@ type LedgerServer interface {
 	// Fails with UNAVAILABLE (`no_copy`) if this server has no replica of the unit, or when the replica moves
 	// away. The trailer `evenkeel-servers` then lists the addresses of the servers that have one, separated by
 	// commas.
+	//
+	// Also ends with UNAVAILABLE, after the events that this server has, if its replica is 5 s behind the unit's
+	// leader or has reached no leader for that long. Resume at another server.
 	WatchEvents(*WatchEventsRequest, grpc.ServerStreamingServer[WatchEventsResponse]) error
 	// Erases the notes of 1 to 256 transfers, except for their value days. The transfers and all audit proofs
 	// stay valid. Needs the role `compliance` in their ledgers, and an answer from every unit. It can be

@@ -130,12 +130,20 @@ describe('WatchEvents', () => {
     for (const { call } of streams) call.cancel();
   });
 
-  it('sends what it knows, and then ends a stream if it is cut off, for another server to go on', async () => {
+  it('sends what it knows, and then ends a stream if its replica is stale, for another server to go on', async () => {
     server.feeds.last = 10;
-    server.feeds.isCutOff = true;
+    server.feeds.isStale = true;
     const watch = server.watch({ unit: 1 });
     expect(await watch.status).toMatchObject({ code: status.UNAVAILABLE });
     expect(watch.times).toEqual(numbers(1, 10));
+  });
+
+  it('refuses a stream for which a stale replica has nothing', async () => {
+    server.feeds.last = 10;
+    server.feeds.isStale = true;
+    const watch = server.watch({ unit: 1, afterTimestamp: 12n });
+    expect(await watch.status).toMatchObject({ code: status.UNAVAILABLE });
+    expect(watch.times).toEqual([]);
   });
 
   it('ends a stream whose feed fails, and reports the cause only to the server', async () => {

@@ -21,6 +21,11 @@ export interface EventFeed {
   readonly cursor: Uint8Array;
   next(): readonly FeedEvent[];
   /**
+   * Returns an error if this server gets no new events although another server may, or else null.
+   * Poll it while the feed has no events.
+   */
+  staleError(): EvenkeelError | null;
+  /**
    * Asks the unit's leader for its current position. `found` gets a predicate for whether the feed
    * has passed that position, or null if no leader answered.
    */
@@ -30,11 +35,6 @@ export interface EventFeed {
 export interface EventFeeds {
   /** The number of units, which are numbered from 1. */
   readonly units: number;
-  /**
-   * Whether this server reaches no other zone, so that it gets no new events although another
-   * server may.
-   */
-  readonly isCutOff: boolean;
   /**
    * Opens a unit's change feed after a position. `cursor` is the encoded form of `after`, or empty
    * if the client gave a timestamp.
@@ -136,11 +136,7 @@ export class WatchStreams {
   }
 
   #pollAll(): void {
-    const { isCutOff } = this.#feeds;
-    for (const stream of this.#streams) {
-      stream.poll();
-      if (isCutOff) stream.endIfIdle();
-    }
+    for (const stream of this.#streams) stream.poll();
   }
 
   #ended(name: string, stream: WatchStream): void {
@@ -199,14 +195,19 @@ class WatchStream {
 
   /**
    * Schedules a send if the stream is idle and has new events, or may be able to report that it has
-   * caught up with the unit's leader.
+   * caught up with the unit's leader. Ends the stream if it has sent all that a stale replica has,
+   * so that the client resumes on another server.
    */
   poll(): void {
     if (this.#state !== 'idle') return;
     if (performance.now() >= this.#askDueMs) this.#askForEnd();
-    if (!this.#feed.hasEvents && this.#isEndPassed === null) return;
-    this.#state = 'scheduled';
-    this.#deps.scheduler.add(() => this.#send());
+    if (this.#feed.hasEvents || this.#isEndPassed !== null) {
+      this.#state = 'scheduled';
+      this.#deps.scheduler.add(() => this.#send());
+      return;
+    }
+    const error = this.#feed.staleError();
+    if (error !== null) this.#fail(error);
   }
 
   /** Asks the unit's leader for its position. A later `poll` acts on the result. */
@@ -276,16 +277,6 @@ class WatchStream {
     this.#cursorDueMs = performance.now() + WATCH_CURSOR_MS;
     this.#cursor = cursor;
     return cursor;
-  }
-
-  /**
-   * Ends the stream with `unavailable` if it is idle, so that the client resumes on a better
-   * connected server.
-   */
-  endIfIdle(): void {
-    if (this.#state !== 'idle') return;
-    const text = 'this server reaches no other zone; resume on another server after the last event';
-    this.#fail(new EvenkeelError('unavailable', text));
   }
 
   evict(): void {

@@ -5,6 +5,7 @@ import { type LostEvents, lostEventsOf, positionAfter } from '../../core/feed/cu
 import { Feed } from '../../core/feed/feed.ts';
 import { HEARD_MS } from '../../core/limits.ts';
 import { ArchivedError } from '../../core/reads/archived.ts';
+import { staleFeedError } from '../../core/replication/staleness.ts';
 import type { Server } from '../../core/server/server.ts';
 import { holdersOf, placementOf } from '../../core/topology.ts';
 import type { ServerConfig } from '../../system/config/config.ts';
@@ -40,9 +41,6 @@ export function feedsOf(
   const isPlaced = (unit: number) => placementOf(core.registry.topology ?? {}, unit) !== undefined;
   return {
     units: config.units,
-    get isCutOff() {
-      return core.isCutOff;
-    },
     open: (unit, after, cursor, tellsErasures) => {
       const { topology, formers } = core.registry;
       // Cursors depend on the predecessor clusters that the registry lists.
@@ -77,6 +75,7 @@ export function feedsOf(
         get cursor() {
           return feed.cursor;
         },
+        staleError: () => staleFeedError(core, replica),
         findEnd: (found) => {
           if (isGone()) found(null);
           else replica.confirmCurrent((isCurrent) => found(isCurrent ? feed.markEnd() : null));

@@ -1,4 +1,5 @@
 import { RECORD_WORDS, TRANSFER_ROW_WORDS } from '../../../../ledger/layout.ts';
+import { EvenkeelError } from '../../../core/error.ts';
 import { encodeCursor, type FeedPosition } from '../../../core/feed/cursor.ts';
 import { EventKind, EventSide, type FeedEvent } from '../../../core/feed/event.ts';
 import type { EventFeed, EventFeeds } from '../watch.ts';
@@ -8,7 +9,7 @@ import type { EventFeed, EventFeeds } from '../watch.ts';
  */
 export class FakeFeeds implements EventFeeds {
   readonly units = 2;
-  isCutOff = false;
+  isStale = false;
   readonly opened: { unit: number; after: FeedPosition }[] = [];
   /** The time of the newest event. */
   last = 0;
@@ -31,6 +32,7 @@ export class FakeFeeds implements EventFeeds {
         return hasNews();
       },
       cursor: new Uint8Array(0),
+      staleError: () => (this.isStale ? new EvenkeelError('unavailable', 'stale') : null),
       findEnd: (found) => {
         const { last, hasLeader } = this;
         this.endsAsked += 1;
