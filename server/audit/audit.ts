@@ -201,7 +201,7 @@ export class Audit {
       calls,
       repairs: this.#repairs,
       epochs: () => this.#epochs.size,
-      seal: (epoch) => this.seal(epoch),
+      seal: (epoch) => this.seal(epoch, true),
       assertEpochs: () => this.#assertEpochs(),
     });
     this.#sealTimer = setInterval(() => this.#sealIfDue(), audit.sealMs);
@@ -251,9 +251,11 @@ export class Audit {
    * Takes a new balance snapshot of all units if `requested` is 0, and otherwise waits for the
    * snapshot with that number (epoch). Returns the number once this server has signed checkpoints
    * that cover it. Throws `unavailable` on a timeout or if this server is partitioned, and
-   * `not_keeper` if its cluster-wide audit log is not ready.
+   * `not_keeper` if its cluster-wide audit log is not ready. With `redirectsIfStale` it also throws
+   * `not_keeper` instead of waiting for a stale replica. A caller that names a snapshot usually wants
+   * to wait until this very server has it.
    */
-  async seal(requested: number): Promise<number> {
+  async seal(requested: number, redirectsIfStale = requested === 0): Promise<number> {
     this.#assertEpochs();
     const untilMs = performance.now() + COVER_MS_MAX;
     const epoch = requested === 0 ? await this.#takeEpoch() : requested;
@@ -261,6 +263,7 @@ export class Audit {
     this.#heads.hurry();
     while (!(await this.#covers(epoch))) {
       this.#assertEpochs();
+      if (redirectsIfStale) this.#assertNotStale(epoch);
       if (this.#core.isCutOff || performance.now() > untilMs) {
         const text = `epoch ${epoch} is sealed, but no other zone has signed all of it yet`;
         throw new EvenkeelError('unavailable', text);
@@ -348,7 +351,7 @@ export class Audit {
    * cluster-wide audit log and in the logs of this server's units.
    */
   async #covers(epoch: number): Promise<boolean> {
-    const late = this.#holdsAll ? [] : this.#catchingUp;
+    const late = this.#unawaited;
     const logs = this.progress.filter(({ log }) => !late.includes(log));
     const units = logs.map(({ log }) => log).filter((log) => log !== EPOCHS_LOG);
     return (
@@ -404,6 +407,11 @@ export class Audit {
     return [...logs.map(({ log }) => log), ...empty.map(({ unit }) => unit)];
   }
 
+  /** The local units that a seal does not wait for, because exports read them from other servers. */
+  get #unawaited(): number[] {
+    return this.#holdsAll ? [] : this.#catchingUp;
+  }
+
   /** Whether units are placed on specific servers, so that a server may not have all units. */
   get #isPlaced(): boolean {
     const { placements = [] } = this.#core.registry.topology?.layout ?? {};
@@ -434,6 +442,18 @@ export class Audit {
     } else if (!this.#isPlaced) throw this.#notReady('does not have all units yet');
     else if (this.#newestEpoch - this.#epochs.size > EPOCHS_BEHIND_MAX)
       throw this.#notReady('is still fetching the log of epochs');
+  }
+
+  /**
+   * Throws `not_keeper`, which redirects the caller to another server, if a replica lacks the
+   * cluster-wide snapshot with this number and does not keep up with its unit.
+   */
+  #assertNotStale(epoch: number): void {
+    const stale = this.#core.units.find(
+      ({ unit, machine, staleness }) =>
+        machine.epoch < epoch && staleness.isStale() && !this.#unawaited.includes(unit),
+    );
+    if (stale !== undefined) throw this.#notReady(`is behind in unit ${stale.unit}`);
   }
 
   #notReady(why: string): ElsewhereError {

@@ -11,6 +11,7 @@ import type { AuditExports, ExportChunks } from '../../audit/export/exports.ts';
 import { requestOf } from '../../audit/export/request.ts';
 import { decodeRequest, encodeMessage } from '../../core/codec/messages.ts';
 import { EvenkeelError } from '../../core/error.ts';
+import { ElsewhereError } from '../../system/net/elsewhere.ts';
 import { FairSlots } from '../../system/net/fair-slots.ts';
 import { wallMs } from '../../system/wall-clock.ts';
 import type { Caller } from '../access/caller.ts';
@@ -45,8 +46,12 @@ const readExport: Opener = (bytes) => {
   const request = requestOf(decodeRequest(ExportRequestSchema, bytes, EXPORT_BYTES_MAX));
   return async (audit, gone) => {
     // Seal an epoch so that it covers the latest erasures. If that fails, the verifier lists the
-    // uncovered ones.
-    if (request.notes === true && request.to !== null) await audit.seal(0).catch(() => 0);
+    // uncovered ones. But a server that is behind may have texts that are erased, so it redirects.
+    if (request.notes === true && request.to !== null) {
+      await audit.seal(0).catch((error: unknown) => {
+        if (error instanceof ElsewhereError) throw error;
+      });
+    }
     return begin(audit, request, gone);
   };
 };
