@@ -1,6 +1,7 @@
 import { EvenkeelError } from '../../server/core/error.ts';
 import { BooksFolder } from '../books/folder.ts';
-import type { AcknowledgedProof, Finding } from '../check/checker.ts';
+import type { AcknowledgedProof, Checker, Finding } from '../check/checker.ts';
+import { EventDelivery } from '../check/event-delivery.ts';
 import {
   acknowledgedProof,
   CHECKERS,
@@ -102,6 +103,7 @@ class Run {
   readonly #world: World;
   readonly #load: RunningLoad;
   readonly #balances: TrialBalances;
+  readonly #delivery: EventDelivery;
   readonly #faults: FaultInjector;
   readonly #watch = new SafetyWatch();
   readonly #booksCoverage = new BooksCoverage();
@@ -151,6 +153,7 @@ class Run {
     this.#load = startLoad(world, plan);
     const everyMs = plan.drill === SWARM ? BALANCE_MS.swarm : BALANCE_MS.drill;
     this.#balances = new TrialBalances(world, everyMs);
+    this.#delivery = new EventDelivery(world);
     const cities = isAboutCities(plan)
       ? new PromotionWatch(plan, world, this.#load, this.#watch)
       : null;
@@ -235,11 +238,13 @@ class Run {
     const run = this.#checked;
     // A server whose rollback nobody can detect may vote twice in a term. All else must still hold.
     const excused: readonly unknown[] = mayDiverge(this.#plan) ? [oneLeader, promisesKept] : [];
-    for (const checker of [
+    const checkers: readonly Checker[] = [
       ...CHECKERS,
+      this.#delivery,
       ...spareCheckers(this.#plan),
       ...(this.#cities?.checkers ?? []),
-    ]) {
+    ];
+    for (const checker of checkers) {
       if (checker.appliesTo?.(run) === false || excused.includes(checker)) continue;
       yield this.progress('checking');
       const { findings, checked, acknowledged } = withoutEntropy(() => checker.check(run));
@@ -321,12 +326,13 @@ class Run {
 
   /**
    * Every 100 ms, lets each server check whether it is cut off from its peers, as a real server
-   * does, and updates the checks of replica moves and of disaster failover.
+   * does, and updates the checks of replica moves, of watches and of disaster failover.
    */
   #pollCutOff(): void {
     this.#world.followRegistry();
     this.#watch.moves.decided(this.#world.topology);
     for (const host of this.#world.machines) host.sendClientsAwayIfCutOff();
+    this.#delivery.poll();
     this.#cities?.poll();
     this.#world.scheduler.after(CUT_OFF_POLL_MS * 1_000, 'cut off?', () => this.#pollCutOff());
   }

@@ -331,6 +331,14 @@ export const TEST_BUGS = allOf<TestBug>({
       test: 'C140 whose disk stalls gives its groups to the other city server, and takes them back later',
     },
     {
+      name: 'watch-goes-blind',
+      fault: 'A replica that has lost its leader keeps its watches, which then get no events.',
+      in: 'staleFeedError',
+      find: '!replica.staleness.isStale() &&',
+      replace: '',
+      test: 'passes in the drill partial-cut, where a server must end a watch',
+    },
+    {
       name: 'standstill-unseen',
       fault: 'A process that stood still leads on as if no time had passed.',
       in: 'Watchdog.tick',
