@@ -12,7 +12,7 @@ function replica(text: string, role = 'follower'): ComparedReplica {
     .filter((word) => word !== '|')
     .map(([term, content]) => ({
       term: Number(term),
-      kind: content === '-' ? EntryKind.noop : EntryKind.command,
+      kind: content === '-' ? EntryKind.empty : EntryKind.command,
       payload: Buffer.from(content!),
     }));
   const term = entries.at(-1)?.term ?? 0;
