@@ -9,7 +9,7 @@ export const ROLLBACK_RUN_MS = 5_000;
 
 /**
  * Draws a snapshot of one server's volume at any instant, which is later restored or booted as a
- * clone, perhaps with a wrong clock. Often one peer misses all that happens after the snapshot, and the others are away when
+ * clone, perhaps with a wrong clock or slow DNS. Often one peer misses all that happens after the snapshot, and the others are away when
  * the server returns, so that nobody can refuse it in time.
  */
 export function drawRollback(random: Random, plan: Pick<RunPlan, 'topology'>): TimedFault[] {
@@ -28,6 +28,10 @@ export function drawRollback(random: Random, plan: Pick<RunPlan, 'topology'>): T
       ms: drawClockErrorMs(random),
     };
     faults.push({ atMs: atMs + afterMs, forMs: null, what: jump });
+  }
+  if (random.chance(0.25)) {
+    const slow: Fault = { kind: 'slow lookup', at: { server: victim }, ms: random.below(1_000) };
+    faults.push({ atMs: 0, forMs: null, what: slow });
   }
   const others = ids.filter((id) => id !== victim);
   const firstAway = random.below(others.length + 1);
