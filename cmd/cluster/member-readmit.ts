@@ -27,7 +27,7 @@ async function run(idText: string, flags: Flags): Promise<void> {
     throw new MisuseError(text);
   }
   if (!readmit(dataDir)) {
-    throw new FailedError(`not_refused: no peer has seen a later state than ${dataDir} has`, {
+    throw new FailedError(`not_refused: ${dataDir} is marked neither as refused nor as diverged`, {
       code: 'not_refused',
       hint: `start the server; if its disk was wiped, run 'evenkeel member replace ${serverId}'`,
     });

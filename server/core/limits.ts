@@ -648,12 +648,14 @@ export const CLOCK_AGREE_MS = 100;
 export const CLOCK_READING_AGE_MS_MAX = 5_000;
 
 /** Number of its latest starts that a server remembers, and presents to its peers. */
-export const INCARNATIONS_MAX = 64;
+export const INCARNATIONS_MAX = 48;
+/** Number of a third server's latest starts that a server passes on to its peers. */
+export const SIGHTED_EPOCHS_MAX = 8;
 /**
- * Maximum number of units whose histories two servers compare in a handshake: those with the newest
- * transfers. More would not fit the handshake's 16 KiB.
+ * Maximum number of Raft groups whose histories two servers compare in a handshake: the registry,
+ * and the units with the newest transfers. More would not fit the handshake's 16 KiB.
  */
-export const LOG_TIPS_MAX = 48;
+export const LOG_TIPS_MAX = 32;
 
 /** Interval at which the disk's free space is checked. */
 export const DISK_CHECK_MS = 1_000;

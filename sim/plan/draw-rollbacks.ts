@@ -49,5 +49,13 @@ export function drawRollback(random: Random, plan: Pick<RunPlan, 'topology'>): T
     const away = random.pick<Fault[]>([[{ kind: 'crash', at }], [{ kind: 'stop', at }], cuts]);
     faults.push(...away.map((fault) => ({ atMs: fromMs, forMs: toMs - fromMs, what: fault })));
   }
+  if (random.chance(0.3)) {
+    const cut: Fault = {
+      kind: 'cut',
+      from: { server: victim },
+      to: { server: random.pick(others) },
+    };
+    faults.push({ atMs: backMs - 100, forMs: 100 + random.below(1_400), what: cut });
+  }
   return faults;
 }

@@ -85,6 +85,26 @@ describe('a restored server that a peer has seen in a later state', () => {
     expect(load.wrong).toEqual([]);
   });
 
+  it.each([14, 15, 16])(
+    'is refused through a third server if that peer is cut off from it (seed %i)',
+    (seed) => {
+      const { world, runMs, refused, snapshotOf, restore, settle, load } = busyCluster(seed);
+      world.kill(3);
+      const snapshot = snapshotOf(1);
+      runMs(2_000);
+      world.kill(1);
+      world.kill(2);
+      restore(1, snapshot);
+      world.network.cut(1, 2);
+      world.network.cut(2, 1);
+      for (const id of [1, 3, 2]) world.restart(id);
+      runMs(2_000);
+      expect(refused).toEqual([1]);
+      settle();
+      expect(load.wrong).toEqual([]);
+    },
+  );
+
   it('is refused although its log is corrupt too', () => {
     const { world, runMs, refused, snapshotOf, restore } = busyCluster(5);
     const snapshot = snapshotOf(1);
@@ -151,6 +171,15 @@ describe('a rollback that no running peer could detect', () => {
     expect(logEnds(2)).toEqual(kept);
     expect(world.host(2).server!.units.map(({ books }) => books.corruption)).toEqual([null, null]);
     expect([refused, isServing()]).toEqual([[], true]);
+  });
+
+  it('keeps the quarantine after a restart, also when no peer answers', () => {
+    const { world, history, until } = forked(17, 700, 500);
+    world.restart(2);
+    until('the quarantine', () => history(2).isQuarantined);
+    for (const id of [1, 2, 3]) world.kill(id);
+    world.restart(2);
+    expect(history(2).isQuarantined).toBe(true);
   });
 
   it('lets the two histories elect no common leader while the third server is down', () => {

@@ -21,10 +21,9 @@ interface LastHandshake {
 export function shakeHands(caller: Host, callee: Host, hasOtherProcess = false): HistoryVerdict {
   const dialling = caller.server!;
   const answering = callee.server!;
-  const claim = dialling.history.claim(dialling.logEnd);
-  const isDuplicate = hasOtherProcess && answering.isInTouch(caller.id);
-  const findings = answering.history.answer(caller.id, claim, isDuplicate);
-  return dialling.history.conclude(callee.id, answering.history.claim(0), findings);
+  const summary = dialling.history.summary(dialling.logEnd);
+  const findings = answering.history.checkCaller(caller.id, summary, hasOtherProcess);
+  return dialling.history.checkCallee(callee.id, answering.history.summary(0), findings);
 }
 
 /**
@@ -58,6 +57,7 @@ export class Handshakes {
       const verdict = shakeHands(from, to);
       isAccepted = verdict === 'accepted';
       this.#last.set(key, { processes, atUs: nowUs, isAccepted });
+      for (const revoked of sender.history.takeRevoked()) this.expire(revoked, from.id);
       if (verdict === 'selfRolledBack' && !this.#refused.has(sender)) {
         this.#refused.add(sender);
         this.#onRolledBack(from, to.id);

@@ -129,6 +129,8 @@ export class Host {
   readonly #books = new Map<number, SimulatedBooks>();
   /** The content of the data folder's file of histories. */
   #histories: ReadonlyMap<ServerId, ServerHistory> = new Map();
+  /** The unit in the data folder's mark of a quarantine, or null. */
+  #quarantinedUnit: number | null = null;
   /** Whether an operator has run `member readmit` since the last start. */
   isReadmitted = false;
   /** Whether the data folder comes from a snapshot, and so may lack what the server has promised. */
@@ -284,6 +286,10 @@ export class Host {
       histories: {
         stored: this.#histories,
         isReadmitted: this.isReadmitted,
+        quarantinedUnit: this.#quarantinedUnit,
+        saveQuarantine: (unit) => {
+          this.#quarantinedUnit = unit;
+        },
         save: (histories) => {
           this.#histories = new Map(histories);
           this.isReadmitted = false;

@@ -376,10 +376,17 @@ export class World {
       throw error;
     }
     this.#options.watch?.started(this.host(id));
-    // A real server dials all peers before it takes part, and these then recheck their silent ones.
+    // A real server dials all peers before it takes part, and these dial back, and recheck their
+    // silent peers.
     for (const peer of this.reachablePeersOf(id)) this.#handshakes.admits(this.host(id), peer);
-    for (const from of this.machines)
-      for (const to of this.machines) this.#handshakes.expire(from.id, to.id);
+    for (const peer of this.reachablePeersOf(id)) {
+      this.#handshakes.admits(peer, this.host(id));
+      for (const other of this.#peersOf(peer.id)) {
+        if (other.id === id || peer.server!.isInTouch(other.id)) continue;
+        this.#handshakes.expire(peer.id, other.id);
+        this.#handshakes.expire(other.id, peer.id);
+      }
+    }
   }
 
   /** Returns the peers that would answer a handshake of server `id` now. */

@@ -1,4 +1,4 @@
-import { cpSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { cpSync, existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, onTestFinished, test } from 'vitest';
@@ -170,6 +170,7 @@ test('what no peer could protect is kept in quarantine, raises an alert, and is 
   expect(await bank.get(2, '/metrics')).not.toMatch(/^evenkeel_corruptions_total.* [1-9]/m);
 
   await bank.kill(2);
+  expect(existsSync(join(bank.dataOf(2), 'diverged'))).toBe(true);
   await bank.evenkeel(`salvage ${bank.dataOf(2)} --book --include-logged ${servers}`);
   expect([await bank.found(payments), await bank.found(later)]).toEqual([20, 20]);
   await bank.evenkeel(

@@ -81,6 +81,7 @@ const SET_ASIDE = [
   'peer-logs.json',
   'histories.json',
   'refused',
+  'diverged',
   'signed-sizes',
   'audit/other-cosigners.txt',
 ];

@@ -1,10 +1,16 @@
 import type { ServerId } from '../../../consensus/types.ts';
-import { INCARNATIONS_MAX, LOG_TIPS_MAX } from '../limits.ts';
+import { INCARNATIONS_MAX, LOG_TIPS_MAX, SIGHTED_EPOCHS_MAX } from '../limits.ts';
 import type { Log } from '../log/log.ts';
 import type { EnvelopeMessage } from '../peers/messages.ts';
 import type { RaftGroup } from '../replication/group.ts';
 import type { LedgerUnit } from '../unit/unit.ts';
-import { type Incarnation, isRolledBack, type ServerHistory } from './incarnations.ts';
+import {
+  branchesOff,
+  type Incarnation,
+  isRolledBack,
+  type ServerHistory,
+  type Sighting,
+} from './incarnations.ts';
 import {
   type ComparedReplica,
   contradictsCommit,
@@ -14,20 +20,22 @@ import {
 } from './log-tips.ts';
 
 /** What each end of a peer stream tells the other about its past, before any message is sent. */
-export interface HistoryClaim extends ServerHistory {
+export interface HistorySummary extends ServerHistory {
   readonly tips: readonly LogTip[];
+  /** What the sender has seen of the other servers. */
+  readonly sightings: readonly Sighting[];
 }
 
-/** What one server has found in a peer's claim. */
+/** What one server has found in a peer's summary. */
 export interface HistoryFindings {
-  /** Whether the peer lacks state that this server has seen it in. */
+  /** Whether the peer lacks state that this server, or one that it trusts, has seen it in. */
   readonly isRolledBack: boolean;
   /** Whether another process with the peer's id is connected, and still answers. */
   readonly isDuplicate: boolean;
-  /** A unit in which the two have committed different entries, or null. */
+  /** A unit in which the two servers' histories conflict, or null. */
   readonly divergedUnit: number | null;
   /** A unit in which this server's history contradicts the peer's uncommitted entries, or null. */
-  readonly truncatedUnit: number | null;
+  readonly tailConflictUnit: number | null;
 }
 
 /**
@@ -49,8 +57,11 @@ export interface HistoryStore {
   readonly stored: ReadonlyMap<ServerId, ServerHistory>;
   /** Whether an operator has declared this data folder the real one since the last start. */
   readonly isReadmitted: boolean;
-  /** Stores the histories durably before it returns. */
+  /** The unit because of which an earlier process went into quarantine, or null. */
+  readonly quarantinedUnit: number | null;
+  /** Stores the histories synchronously, unless the disk is full. */
   save(histories: ReadonlyMap<ServerId, ServerHistory>): void;
+  saveQuarantine(unit: number): void;
 }
 
 export interface HistoryGuardOptions {
@@ -63,6 +74,9 @@ export interface HistoryGuardOptions {
     unit(unit: number): LedgerUnit | undefined;
   };
   readonly store: HistoryStore | undefined;
+  readonly peers: () => readonly ServerId[];
+  /** Whether the peer has answered a heartbeat lately. */
+  readonly isInTouch: (peer: ServerId) => boolean;
 }
 
 /**
@@ -73,19 +87,22 @@ export class HistoryGuard {
   readonly #options: HistoryGuardOptions;
   readonly #incarnations: readonly Incarnation[];
   readonly #histories: Map<ServerId, ServerHistory>;
-  /** Each peer's last accepted claim. It counts as seen only from that process's heartbeats on. */
-  readonly #claims = new Map<ServerId, ServerHistory>();
+  /** Each peer's last accepted summary. It counts as seen only from that process's heartbeats on. */
+  readonly #summaries = new Map<ServerId, ServerHistory>();
   readonly #diverged = new Map<ServerId, number>();
-  #quarantinedUnit: number | null = null;
+  /** The sightings from each peer whose history agrees with this server's. */
+  readonly #sightings = new Map<ServerId, readonly Sighting[]>();
+  #quarantinedUnit: number | null;
 
   /** Begins a new incarnation. Call it before the Raft groups are created. */
   constructor(options: HistoryGuardOptions) {
     const { self, epoch, log, store } = options;
     this.#options = options;
     this.#histories = new Map(store?.stored);
+    this.#quarantinedUnit = store?.quarantinedUnit ?? null;
     const earlier = this.#histories.get(self)?.incarnations ?? [];
     const readmission = store?.isReadmitted === true && { isReadmitted: true as const };
-    const running = { epoch, logStart: log.endAtOpen, ...readmission };
+    const running = { epoch, startPosition: log.endAtOpen, ...readmission };
     this.#incarnations = [...earlier, running].slice(-INCARNATIONS_MAX);
     this.#histories.set(self, { epoch, incarnations: this.#incarnations, logEnd: 0 });
     if (readmission) log.markAllUnconfirmed();
@@ -111,57 +128,87 @@ export class HistoryGuard {
 
   /**
    * Whether the cluster has gone on without entries that this server holds. The host must then pass
-   * no message in or out, so that nothing overwrites them. It lasts until the process ends.
+   * no message in or out, so that nothing overwrites them. It outlasts a restart.
    */
   get isQuarantined(): boolean {
     return this.#quarantinedUnit !== null;
   }
 
   /**
-   * Returns this server's claim. `logEnd` must be 0 if heartbeats could overtake the claim, because
+   * Returns this server's summary. `logEnd` must be 0 if heartbeats could overtake the summary, because
    * it would then look like a rollback.
    */
-  claim(logEnd: number): HistoryClaim {
-    const { epoch, replicas } = this.#options;
-    const lastRowOf = ({ unit }: ComparedReplica): bigint => unit?.machine.lastRowTimestamp ?? 0n;
-    const tips = replicas.groups
-      .flatMap(({ unit }) => this.#replica(unit) ?? [])
-      .sort((a, b) => Number(lastRowOf(b) - lastRowOf(a)))
+  summary(logEnd: number): HistorySummary {
+    const { epoch, replicas, peers, isInTouch } = this.#options;
+    const [registry, ...units] = replicas.groups.map(({ unit }) => this.#replica(unit)!);
+    const lastRowOf = ({ unit }: ComparedReplica): bigint => unit!.machine.lastRowTimestamp;
+    units.sort((a, b) => Number(lastRowOf(b) - lastRowOf(a)));
+    // A process that resumes from a pause still believes in its leader, but is in touch with nobody.
+    const isCurrent = peers().some(isInTouch);
+    const tips = (registry === undefined ? [] : [registry, ...units])
       .slice(0, LOG_TIPS_MAX)
-      .map(tipOf);
-    return { epoch, incarnations: this.#incarnations, logEnd, tips };
+      .map(tipOf)
+      .map((tip) => ({ ...tip, hearsLeader: tip.hearsLeader && isCurrent }));
+    const sightings = peers().flatMap((server) => {
+      const seen = this.#histories.get(server);
+      if (seen === undefined) return [];
+      const epochs = seen.incarnations.slice(-SIGHTED_EPOCHS_MAX).map((one) => one.epoch);
+      return { server, epochs, logEnd: seen.logEnd };
+    });
+    return { epoch, incarnations: this.#incarnations, logEnd, tips, sightings };
   }
 
   /**
-   * Examines the claim of a peer that has dialled this server. The host may deliver that stream's
-   * messages only if `isClean` holds for the result.
+   * Examines the summary of a peer that has dialled this server. The host may deliver that stream's
+   * messages only if `isAcceptable` holds for the result. `hasOtherProcess` says whether another
+   * process with the peer's id is connected.
    */
-  answer(peer: ServerId, claim: HistoryClaim, isDuplicate: boolean): HistoryFindings {
-    const findings = { ...this.#examine(peer, claim), isDuplicate };
-    if (isClean(findings)) this.#claims.set(peer, claim);
+  checkCaller(peer: ServerId, summary: HistorySummary, hasOtherProcess: boolean): HistoryFindings {
+    const isOtherHeard = this.#histories.get(peer)?.epoch !== summary.epoch;
+    const isDuplicate = hasOtherProcess && isOtherHeard && this.#options.isInTouch(peer);
+    const findings = { ...this.#examine(peer, summary), isDuplicate };
+    if (isAcceptable(findings)) this.#summaries.set(peer, summary);
     return findings;
   }
 
-  /** Concludes a handshake that this server began, from the peer's claim and findings. */
-  conclude(peer: ServerId, claim: HistoryClaim, theirs: HistoryFindings): HistoryVerdict {
-    const own = this.#examine(peer, claim);
+  /**
+   * Decides a handshake that this server began, from the peer's summary and findings. The host must
+   * then call `takeRevoked`.
+   */
+  checkCallee(peer: ServerId, summary: HistorySummary, theirs: HistoryFindings): HistoryVerdict {
+    const own = this.#examine(peer, summary);
     const unit =
       own.divergedUnit ??
       theirs.divergedUnit ??
-      (own.isRolledBack ? theirs.truncatedUnit : null) ??
-      (theirs.isRolledBack ? own.truncatedUnit : null);
+      (own.isRolledBack ? theirs.tailConflictUnit : null) ??
+      (theirs.isRolledBack ? own.tailConflictUnit : null);
     if (unit !== null) {
       this.#diverged.set(peer, unit);
       // The history that has a leader has a majority, and clients have been using it.
-      const hasPeerLeader = claim.tips.some((tip) => tip.unit === unit && tip.hearsLeader);
-      if (hasPeerLeader && this.#replica(unit)?.group.raft.hearsLeader === false)
+      const hasPeerLeader = summary.tips.some((tip) => tip.unit === unit && tip.hearsLeader);
+      const isLeaderless = this.#replica(unit)?.group.raft.hearsLeader === false;
+      if (hasPeerLeader && isLeaderless && !this.isQuarantined) {
         this.#quarantinedUnit = unit;
+        this.#options.store?.saveQuarantine(unit);
+      }
       return 'diverged';
     }
     this.#diverged.delete(peer);
     if (theirs.isRolledBack) return 'selfRolledBack';
     if (theirs.isDuplicate) return 'duplicate';
-    return own.isRolledBack ? 'peerRolledBack' : 'accepted';
+    if (own.isRolledBack) return 'peerRolledBack';
+    this.#sightings.set(peer, summary.sightings);
+    return 'accepted';
+  }
+
+  /**
+   * Returns the accepted peers that another peer's sighting has since shown to be rolled back. The
+   * host must close their streams at once, and they are refused when they dial again.
+   */
+  takeRevoked(): ServerId[] {
+    const revoked = [...this.#summaries].filter(([peer, one]) => this.#isSightedLater(peer, one));
+    for (const [peer] of revoked) this.#summaries.delete(peer);
+    return revoked.map(([peer]) => peer);
   }
 
   /**
@@ -169,24 +216,44 @@ export class HistoryGuard {
    * this server, which a clone at another address never does.
    */
   heard(peer: ServerId, { epoch, logEnd, echoUs }: EnvelopeMessage): void {
-    const claim = this.#claims.get(peer);
-    if (claim?.epoch !== epoch || (echoUs === 0 && this.#histories.get(peer)?.epoch !== epoch))
+    const summary = this.#summaries.get(peer);
+    if (summary?.epoch !== epoch || (echoUs === 0 && this.#histories.get(peer)?.epoch !== epoch))
       return;
-    this.#histories.set(peer, { epoch, incarnations: claim.incarnations, logEnd });
+    // A peer reports 0 while it repairs its log, which takes back nothing that it has reported.
+    const position = logEnd || (this.#histories.get(peer)?.logEnd ?? 0);
+    this.#histories.set(peer, { epoch, incarnations: summary.incarnations, logEnd: position });
   }
 
-  #examine(peer: ServerId, claim: HistoryClaim): Omit<HistoryFindings, 'isDuplicate'> {
+  #examine(peer: ServerId, summary: HistorySummary): Omit<HistoryFindings, 'isDuplicate'> {
     const seen = this.#histories.get(peer);
     const firstUnit = (contradicts: typeof contradictsCommit): number | null =>
-      claim.tips.find((tip) => {
+      summary.tips.find((tip) => {
         const replica = this.#replica(tip.unit);
         return replica !== undefined && contradicts(replica, tip);
       })?.unit ?? null;
+    const tailConflictUnit = firstUnit(contradictsTail);
+    const conflictUnit =
+      firstUnit(contradictsCommit) ?? (this.#hasTrustedRollback(summary) ? tailConflictUnit : null);
+    const isOlder = seen !== undefined && isRolledBack(summary, seen);
     return {
-      isRolledBack: seen !== undefined && isRolledBack(claim, seen),
-      divergedUnit: this.#quarantinedUnit ?? firstUnit(contradictsCommit),
-      truncatedUnit: firstUnit(contradictsTail),
+      isRolledBack: isOlder || this.#isSightedLater(peer, summary),
+      divergedUnit: this.#quarantinedUnit ?? conflictUnit,
+      tailConflictUnit,
     };
+  }
+
+  #isSightedLater(peer: ServerId, history: ServerHistory): boolean {
+    const sightings = [...this.#sightings.values()].flat();
+    return sightings.some((one) => one.server === peer && branchesOff(history, one));
+  }
+
+  /** Whether this server has worked with a member that the peer's sightings show to be rolled back. */
+  #hasTrustedRollback({ sightings }: HistorySummary): boolean {
+    const peers = this.#options.peers();
+    return sightings.some((one) => {
+      const trusted = peers.includes(one.server) ? this.#histories.get(one.server) : undefined;
+      return trusted !== undefined && branchesOff(trusted, one);
+    });
   }
 
   #replica(unit: number): ComparedReplica | undefined {
@@ -197,6 +264,10 @@ export class HistoryGuard {
 }
 
 /** Whether a server that has these findings about a peer may accept its messages. */
-export function isClean({ isRolledBack, isDuplicate, divergedUnit }: HistoryFindings): boolean {
+export function isAcceptable({
+  isRolledBack,
+  isDuplicate,
+  divergedUnit,
+}: HistoryFindings): boolean {
   return !isRolledBack && !isDuplicate && divergedUnit === null;
 }

@@ -1,18 +1,18 @@
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { INCARNATIONS_MAX } from '../limits.ts';
-import { isRolledBack, type ServerHistory } from './incarnations.ts';
+import { branchesOff, isRolledBack, type ServerHistory } from './incarnations.ts';
 
 const NEW_FOLDER: ServerHistory = {
   epoch: 1,
-  incarnations: [{ epoch: 1, logStart: 1 }],
+  incarnations: [{ epoch: 1, startPosition: 1 }],
   logEnd: 1,
 };
 let lastEpoch = 1;
 
 function started(folder: ServerHistory, more: { isReadmitted?: true } = {}): ServerHistory {
   const epoch = ++lastEpoch;
-  const incarnations = [...folder.incarnations, { epoch, logStart: folder.logEnd, ...more }];
+  const incarnations = [...folder.incarnations, { epoch, startPosition: folder.logEnd, ...more }];
   return { ...folder, epoch, incarnations: incarnations.slice(-INCARNATIONS_MAX) };
 }
 
@@ -91,4 +91,21 @@ it('release 0.5.0 is judged by its position, before and after an upgrade', () =>
   expect(isRolledBack(grown(started(older(499)), 900), older(500))).toBe(true);
   // It was upgraded and taken back once before, while the peer was down.
   expect(isRolledBack(started(grown(started(older(100)), 400)), older(500))).toBe(false);
+});
+
+it("a peer's sighting reveals a snapshot, and never accuses the one true folder", () => {
+  const sightingOf = ({ incarnations, logEnd }: ServerHistory) => ({
+    server: 1,
+    epochs: incarnations.map(({ epoch }) => epoch),
+    logEnd,
+  });
+  fc.assert(
+    fc.property(life, life, life, (before, since, afterwards) => {
+      const earlier = lived(NEW_FOLDER, before);
+      const later = grown(lived(earlier, since), 1);
+      expect(branchesOff(later, sightingOf(earlier))).toBe(false);
+      expect(branchesOff(earlier, sightingOf(later))).toBe(false);
+      expect(branchesOff(lived(started(earlier), afterwards), sightingOf(later))).toBe(true);
+    }),
+  );
 });

@@ -1,12 +1,14 @@
+import type { ServerId } from '../../../consensus/types.ts';
+
 /** One run of a server's process. */
 export interface Incarnation {
-  /** The process's random id, which its handshakes and heartbeats carry. */
+  /** The process's random id, which handshakes and heartbeats call its epoch. */
   readonly epoch: number;
   /**
    * The log position (`Log.endAtOpen`) that the process found on disk, before it wrote anything. 0
    * if corruption has made that unknown.
    */
-  readonly logStart: number;
+  readonly startPosition: number;
   /** Set if an operator had declared this data folder the real one, by `member readmit`. */
   readonly isReadmitted?: true | undefined;
 }
@@ -43,7 +45,29 @@ export function isRolledBack(presents: ServerHistory, seen: ServerHistory): bool
   if (unseen.some(({ isReadmitted }) => isReadmitted)) return false;
   if (abandoned.some(({ isReadmitted }) => isReadmitted)) return true;
   // No new process: this one was already running when the peer accepted a successor of it.
-  return unseen[0] === undefined || isShorter(unseen[0].logStart);
+  return unseen[0] === undefined || isShorter(unseen[0].startPosition);
+}
+
+/** What a server has seen of a third one, in the short form that it passes on to its peers. */
+export interface Sighting {
+  readonly server: ServerId;
+  /** The epochs of that server's last few incarnations. */
+  readonly epochs: readonly number[];
+  readonly logEnd: number;
+}
+
+/**
+ * Whether a server's incarnations branch off before the state in which a peer has seen it. Unlike
+ * `isRolledBack`, it needs a shared incarnation, and so also holds for a list that is out of date.
+ */
+export function branchesOff(
+  { incarnations }: ServerHistory,
+  { epochs, logEnd }: Sighting,
+): boolean {
+  const shared = incarnations.findLastIndex(({ epoch }) => epochs.includes(epoch));
+  const unseen = shared < 0 ? [] : incarnations.slice(shared + 1);
+  if (unseen[0] === undefined || unseen.some(({ isReadmitted }) => isReadmitted)) return false;
+  return unseen[0].startPosition !== 0 && unseen[0].startPosition < logEnd;
 }
 
 /** Returns the incarnations of each list that follow the last one that both lists have. */

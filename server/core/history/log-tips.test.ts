@@ -19,6 +19,7 @@ function replica(text: string, role = 'follower'): ComparedReplica {
   return {
     group: { unit: 0, loggedCommit: words.indexOf('|'), raft: { role, term } },
     log: {
+      end: { term },
       firstIndex: () => 1,
       lastIndex: () => entries.length,
       term: (index: number) => entries[index - 1]?.term ?? 0,
@@ -34,22 +35,16 @@ it.each([
   ["a deposed leader's tail", '1a | 1b', '1a 2- 2c |', 'leader', false, true],
   ['a tail that has been committed since', '1a | 1b', '1a 1b 2- |', 'leader', false, false],
   ['commits that our uncommitted tail contradicts', '1a 2- |', '1a | 1b', 'follower', false, false],
-  ['commits of another term', '1a 1b |', '1a 2- 2c |', 'follower', true, false],
-  ['other commits of the same term', '1a 2b |', '1a 2c |', 'follower', true, false],
-  [
-    'other commits before an equal empty entry',
-    '1a 1b 2- |',
-    '1a 1c 2- |',
-    'follower',
-    true,
-    false,
-  ],
-  ['commits that the leader of their term lacks', '1a 2- 2b |', '1a 2- |', 'leader', true, false],
+  ['commits of another term', '1a 1b |', '1a 2- 2c |', 'follower', true, true],
+  ['commits that a later leader has left out', '1a 1b 1c |', '1a | 2-', 'follower', true, true],
+  ['other commits of the same term', '1a 2b |', '1a 2c |', 'follower', true, true],
+  ['other commits before an equal empty entry', '1a 1b 2- |', '1a 1c 2- |', 'follower', true, true],
+  ['commits that the leader of their term lacks', '1a 2- 2b |', '1a 2- |', 'leader', true, true],
   ['an uncommitted entry that only looks like ours', '1a | 2b', '1a | 2c', 'follower', true, false],
-])('a peer with %s', (_, theirs, ours, role, isDiverged, isTruncated) => {
+])('a peer with %s', (_, theirs, ours, role, isDiverged, isTailLost) => {
   const [own, tip] = [replica(ours, role), tipOf(replica(theirs))];
   expect([contradictsCommit(own, tip), contradictsTail(own, tip)]).toEqual([
     isDiverged,
-    isTruncated,
+    isTailLost,
   ]);
 });

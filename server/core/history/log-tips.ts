@@ -1,7 +1,6 @@
 import { crc32 } from 'node:zlib';
 import { EntryKind, type LogPosition } from '../../../consensus/types.ts';
-import { isCorruptBooks } from '../books/corruption.ts';
-import { LogError, type UnitLog } from '../log/log.ts';
+import type { UnitLog } from '../log/log.ts';
 import type { RaftGroup } from '../replication/group.ts';
 import type { LedgerUnit } from '../unit/unit.ts';
 
@@ -13,7 +12,7 @@ export interface ComparedReplica {
 }
 
 /** A log position, with a checksum that tells apart two histories that reach the same position. */
-export interface CheckedPosition extends LogPosition {
+export interface ChecksummedPosition extends LogPosition {
   /** CRC-32 of the last command up to this position. Null if the log no longer has that entry. */
   readonly checksum: number | null;
 }
@@ -25,11 +24,11 @@ export interface LogTip {
   readonly term: number;
   readonly hearsLeader: boolean;
   /** The last entry that the replica knows to be committed. */
-  readonly commit: CheckedPosition;
+  readonly commit: ChecksummedPosition;
   /** The last entry of its log. */
-  readonly end: CheckedPosition;
+  readonly end: ChecksummedPosition;
   /** Booking time of its newest transfer, in ns and in decimal. '0' if there is none. */
-  readonly lastRow: string;
+  readonly lastRowNs: string;
 }
 
 export function tipOf({ group, log, unit }: ComparedReplica): LogTip {
@@ -37,9 +36,9 @@ export function tipOf({ group, log, unit }: ComparedReplica): LogTip {
     unit: group.unit,
     term: group.raft.term,
     hearsLeader: group.raft.hearsLeader,
-    commit: checkedAt(log, group.loggedCommit),
-    end: checkedAt(log, log.lastIndex()),
-    lastRow: `${unit?.machine.lastRowTimestamp ?? 0}`,
+    commit: checksummedAt(log, group.loggedCommit),
+    end: checksummedAt(log, log.lastIndex()),
+    lastRowNs: `${unit?.machine.lastRowTimestamp ?? 0}`,
   };
 }
 
@@ -56,57 +55,60 @@ export function contradictsCommit(replica: ComparedReplica, tip: LogTip): boolea
  * Whether the log has the peer's index and term with other content. Raft would take the two logs
  * for equal up to there, and so commit different entries on them.
  */
-function breaksLogMatching(log: UnitLog, { index, term, checksum }: CheckedPosition): boolean {
+function breaksLogMatching(log: UnitLog, { index, term, checksum }: ChecksummedPosition): boolean {
   if (index > log.lastIndex() || checksum === null) return false;
-  const own = checkedAt(log, index);
+  const own = checksummedAt(log, index);
   return own.term === term && own.checksum !== null && own.checksum !== checksum;
 }
 
 /**
- * Whether this replica's history has no place for the entries that the peer holds beyond its commit
- * index, or is compacted too far to tell. That is normal after an election. But if a voter was
- * rolled back, those entries may have been committed without the peer learning of it.
+ * Whether this replica's history has no place for the peer's last entry, committed or not, or has
+ * gone on too far to tell. Both are normal, unless a voter was rolled back: the entry may then have
+ * been committed without the peer learning of it.
  */
 export function contradictsTail(replica: ComparedReplica, tip: LogTip): boolean {
-  return tip.end.index > tip.commit.index && differsAt(replica, tip, tip.end) !== false;
+  const { group, log } = replica;
+  const hasGoneOn = group.raft.hearsLeader && tip.end.index < log.firstIndex() - 1;
+  return differsAt(replica, tip, tip.end) ?? hasGoneOn;
 }
 
 /**
- * Whether the replica can rule out that the peer's entry at `position` is committed. Returns null
- * if it has compacted its log beyond that position.
+ * Compares the peer's entry at `position` with the local log. Returns true if the committed history
+ * has another entry there or must end before it, false if it may have this one, and null if the
+ * log is compacted too far to tell.
  */
 function differsAt(
   { group, log }: ComparedReplica,
   tip: LogTip,
-  position: CheckedPosition,
+  position: ChecksummedPosition,
 ): boolean | null {
   const { role, term } = group.raft;
-  // A leader has all that was committed up to its term (Raft's Leader Completeness).
-  const isComplete = role === 'leader' && term >= tip.term;
+  // A leader has all that was committed up to its term (Raft's Leader Completeness), and so has a
+  // follower with an entry of a later term.
+  const isComplete = (role === 'leader' && term >= tip.term) || log.end.term > tip.term;
   if (position.index === 0 || (position.index > group.loggedCommit && !isComplete)) return false;
   if (position.index > log.lastIndex()) return true;
   if (position.index < log.firstIndex() - 1) return null;
-  const own = checkedAt(log, position.index);
+  const own = checksummedAt(log, position.index);
   if (own.term !== position.term) return true;
   if (own.checksum === null) return null;
   return position.checksum !== null && own.checksum !== position.checksum;
 }
 
 /** Whether the books lack the peer's newest transfer, although they are past it and keep it. */
-function lacksLastRow({ group, unit }: ComparedReplica, { commit, lastRow }: LogTip): boolean {
+function lacksLastRow({ group, unit }: ComparedReplica, { commit, lastRowNs }: LogTip): boolean {
   if (unit === undefined || group.isHalted || group.isInstalling) return false;
-  const timestamp = BigInt(lastRow);
+  const timestamp = BigInt(lastRowNs);
   if (unit.books.index() < commit.index || timestamp <= (unit.machine.horizon?.row ?? 0n))
     return false;
   try {
     return unit.books.rowsAt(new Uint32Array(BigUint64Array.of(timestamp).buffer))[0] === null;
-  } catch (error) {
-    if (isCorruptBooks(error)) return false;
-    throw error;
+  } catch {
+    return false; // Unreadable books prove nothing, and are found out elsewhere.
   }
 }
 
-function checkedAt(log: UnitLog, index: number): CheckedPosition {
+function checksummedAt(log: UnitLog, index: number): ChecksummedPosition {
   if (index < log.firstIndex() - 1) return { index: 0, term: 0, checksum: null };
   return { index, term: log.term(index), checksum: checksumOfLastCommand(log, index) };
 }
@@ -121,8 +123,8 @@ function checksumOfLastCommand(log: UnitLog, index: number): number | null {
       const { kind, payload } = log.entries(at, at + 1, 0)[0]!;
       if (kind === EntryKind.command) return crc32(payload);
     }
-  } catch (error) {
-    if (!(error instanceof LogError)) throw error;
+  } catch {
+    // A bad block must not end a handshake. The log is checked when Raft reads it.
   }
   return null;
 }

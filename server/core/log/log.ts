@@ -130,9 +130,9 @@ export class Log {
       beginsSegment: lost || tailRewrite !== null,
       uncertain: lost ? uncertain : null,
     });
-    const { markedEnd } = recovered;
-    const lastEnd = markedEnd ?? { ...end, ...torn?.end };
-    const isEndKnown = markedEnd !== null || (!lost && this.recovering.length === 0);
+    const { lastFlushEnd } = recovered;
+    const lastEnd = lastFlushEnd ?? { ...end, ...torn?.end };
+    const isEndKnown = lastFlushEnd !== null || !lost;
     this.endAtOpen = isEndKnown ? Math.max(numberOf(lastEnd), numberOf(end)) : 0;
     this.#cache = new EntryCache(options.cacheBytes);
     this.#remover = new SegmentRemover(disk, contents.segments, unused, (error) =>

@@ -60,7 +60,7 @@ export interface RecoveredLog {
    */
   readonly ends: readonly (readonly UnitEnd[])[] | null;
   /** After corruption: where the newest flush ended. Null whenever `ends` is. */
-  readonly markedEnd: LogOffset | null;
+  readonly lastFlushEnd: LogOffset | null;
 }
 
 interface ReadSegments extends SegmentResult {
@@ -131,7 +131,7 @@ export function recoverLog(
     highestFile: Math.max(all.at(-1) ?? 0, reached.segment),
     unused: all.filter((number) => !kept.includes(number)),
     ends,
-    markedEnd: ends === null ? null : markedEndOf(disk, newestSegment),
+    lastFlushEnd: ends === null ? null : lastFlushEndOf(disk, newestSegment),
   };
 }
 
@@ -141,7 +141,7 @@ function shortOf({ segment, offset }: LogOffset, end: LogEnd): LogError | null {
   return corruptLog(segmentName(segment), offset, what);
 }
 
-function markedEndOf(disk: Disk, segment: number): LogOffset {
+function lastFlushEndOf(disk: Disk, segment: number): LogOffset {
   const markers = slotsOf(disk, segment).filter((slot) => typeof slot === 'object');
   return { segment, offset: Math.max(...markers.map(({ end }) => end.offset)) };
 }

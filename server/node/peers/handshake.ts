@@ -32,7 +32,7 @@ export interface PeerHello {
   readonly notice?: string;
   /** The highest cluster version that the sender supports. Releases up to 0.3.0 omit it. */
   readonly ruleVersion?: number;
-  /** The sender's `HistoryClaim`, as JSON. Releases up to 0.5.0 omit it. */
+  /** The sender's `HistorySummary`, as JSON. Releases up to 0.5.0 omit it. */
   readonly history?: string | undefined;
 }
 
@@ -45,7 +45,7 @@ export interface PeerWelcome {
    */
   readonly protocolVersion: number;
   /**
-   * The receiver's `HistoryClaim` and its findings about the sender's, as JSON. They may rule out
+   * The receiver's `HistorySummary` and its findings about the sender's, as JSON. They may rule out
    * the stream after all. Releases up to 0.5.0 omit it.
    */
   readonly history?: string | undefined;

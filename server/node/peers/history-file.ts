@@ -7,7 +7,12 @@ import type { HistoryStore } from '../../core/history/history-guard.ts';
 import type { ServerHistory } from '../../core/history/incarnations.ts';
 import type { LogLine } from '../../core/log-line.ts';
 import { writeAtomicText } from '../../system/files/atomic-file.ts';
-import { isReadmitted } from '../../system/files/refused-folder.ts';
+import {
+  divergedUnitOf,
+  endReadmission,
+  isReadmitted,
+  markDiverged,
+} from '../../system/files/refused-folder.ts';
 import { readPeerRecords, withChecksum } from './peer-records.ts';
 
 const FILE = 'histories.json';
@@ -19,7 +24,7 @@ const POSITION = z.int().min(0);
 export const SERVER_HISTORY = z.object({
   epoch: z.int(),
   incarnations: z.array(
-    z.object({ epoch: z.int(), logStart: POSITION, isReadmitted: z.literal(true).optional() }),
+    z.object({ epoch: z.int(), startPosition: POSITION, isReadmitted: z.literal(true).optional() }),
   ),
   logEnd: POSITION,
 });
@@ -28,11 +33,12 @@ type Histories = ReadonlyMap<ServerId, ServerHistory>;
 
 /**
  * Keeps this server's history, and what it has seen of its peers', in the data folder. If the file
- * is lost or stale, a rollback may go unnoticed, but no healthy server is refused.
+ * is lost or stale, a rollback may go unnoticed, and a readmission may have to be repeated.
  */
 export class HistoryFile implements HistoryStore {
   readonly stored: Histories;
   readonly isReadmitted: boolean;
+  readonly quarantinedUnit: number | null;
   readonly #folder: string;
   #writtenText = '';
   #writing: Promise<void> | null = null;
@@ -41,6 +47,7 @@ export class HistoryFile implements HistoryStore {
   constructor(folder: string, log: LogLine) {
     this.#folder = folder;
     this.isReadmitted = isReadmitted(folder);
+    this.quarantinedUnit = divergedUnitOf(folder);
     const path = join(folder, existsSync(join(folder, FILE)) ? FILE : POSITIONS_FILE);
     const records = readPeerRecords(path, z.union([SERVER_HISTORY, POSITION]), log);
     this.stored = new Map(
@@ -54,9 +61,14 @@ export class HistoryFile implements HistoryStore {
   save(histories: Histories): void {
     try {
       writeAtomicText(this.#folder, FILE, textOf(histories));
+      endReadmission(this.#folder);
     } catch {
       // A server must be able to start on a full disk. `saveInBackground` tries again.
     }
+  }
+
+  saveQuarantine(unit: number): void {
+    markDiverged(this.#folder, unit);
   }
 
   /**

@@ -2,7 +2,12 @@ import { expect, it } from 'vitest';
 import { HistoryGuard } from '../../core/history/history-guard.ts';
 import type { ServerHistory } from '../../core/history/incarnations.ts';
 import type { LogTip } from '../../core/history/log-tips.ts';
-import { INCARNATIONS_MAX, LOG_TIPS_MAX, SERVERS_MAX } from '../../core/limits.ts';
+import {
+  INCARNATIONS_MAX,
+  LOG_TIPS_MAX,
+  SERVERS_MAX,
+  SIGHTED_EPOCHS_MAX,
+} from '../../core/limits.ts';
 import type { Log } from '../../core/log/log.ts';
 import { encodeHello, type PeerHello } from './handshake.ts';
 import { HistoryHandshake } from './history-handshake.ts';
@@ -21,19 +26,28 @@ const HELLO: PeerHello = {
 };
 
 /** Returns the handshake of a server without replicas, which has last seen its peer as `seen`. */
-function serverThatSaw(self: number, seen: ServerHistory | null, logStart = 1) {
+function serverThatSaw(self: number, seen: ServerHistory | null, startPosition = 1) {
   const history = new HistoryGuard({
     self,
     epoch: 100 + self,
-    log: { endAtOpen: logStart } as Log,
+    log: { endAtOpen: startPosition } as Log,
     replicas: { groups: [], group: () => undefined, unit: () => undefined },
-    store: { stored: new Map(seen ? [[3 - self, seen]] : []), isReadmitted: false, save() {} },
+    store: {
+      stored: new Map(seen ? [[3 - self, seen]] : []),
+      isReadmitted: false,
+      quarantinedUnit: null,
+      save() {},
+      saveQuarantine() {},
+    },
+    peers: () => [3 - self],
+    isInTouch: () => true,
   });
   const refusedBy: number[] = [];
   const handshake = new HistoryHandshake({
     self,
-    core: () => ({ history, logEnd: logStart, isInTouch: () => true }),
+    core: () => ({ history, logEnd: startPosition }),
     onRolledBack: (by) => refusedBy.push(by),
+    onRevoked: () => {},
   });
   return { handshake, refusedBy };
 }
@@ -46,10 +60,10 @@ it.each([
   ['a second process', 500, true, [], true],
 ])(
   'a caller with %s learns its fate from the welcome',
-  (_, logStart, hasOther, refusers, waits) => {
+  (_, startPosition, hasOther, refusers, waits) => {
     const callee = serverThatSaw(1, SEEN).handshake;
-    const { handshake: caller, refusedBy } = serverThatSaw(2, null, logStart);
-    const answer = callee.answer({ ...HELLO, history: caller.claim('control') }, hasOther);
+    const { handshake: caller, refusedBy } = serverThatSaw(2, null, startPosition);
+    const answer = callee.answer({ ...HELLO, history: caller.summary('control') }, hasOther);
     const isAccepted = refusers.length === 0 && !waits;
     expect(answer).toMatchObject({ isAccepted });
     const refusal = caller.refusalOf({ serverId: 1, epoch: 1, protocolVersion: 6, ...answer });
@@ -84,13 +98,22 @@ it('the largest history fits into a hello that release 0.5.0 accepts', () => {
     hearsLeader: false,
     commit: position,
     end: position,
-    lastRow: `${2n ** 63n}`,
+    lastRowNs: `${2n ** 63n}`,
   };
-  const incarnation = { epoch: 2 ** 32 - 1, logStart: Number.MAX_SAFE_INTEGER, isReadmitted: true };
+  const incarnation = {
+    epoch: 2 ** 32 - 1,
+    startPosition: Number.MAX_SAFE_INTEGER,
+    isReadmitted: true,
+  };
   const history = JSON.stringify({
     ...SEEN,
     incarnations: Array(INCARNATIONS_MAX).fill(incarnation),
     tips: Array(LOG_TIPS_MAX).fill(tip),
+    sightings: Array(SERVERS_MAX).fill({
+      server: 9_999,
+      epochs: Array(SIGHTED_EPOCHS_MAX).fill(incarnation.epoch),
+      logEnd: incarnation.startPosition,
+    }),
   });
   expect(encodeHello({ ...HELLO, history }).length).toBeLessThan(HELLO_BYTES_MAX);
 });

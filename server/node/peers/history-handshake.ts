@@ -1,7 +1,7 @@
 import { performance } from 'node:perf_hooks';
 import { z } from 'zod';
 import type { ServerId } from '../../../consensus/types.ts';
-import { type HistoryClaim, isClean } from '../../core/history/history-guard.ts';
+import { type HistorySummary, isAcceptable } from '../../core/history/history-guard.ts';
 import type { Lane } from '../../core/peers/messages.ts';
 import type { Server } from '../../core/server/server.ts';
 import { parseOrNull } from '../../system/files/atomic-file.ts';
@@ -16,7 +16,8 @@ import { DUPLICATE_HOLD_MS } from './limits.ts';
 
 const COUNT = z.int().min(0);
 const POSITION = z.object({ index: COUNT, term: COUNT, checksum: COUNT.nullable() });
-const CLAIM = SERVER_HISTORY.extend({
+const SUMMARY = SERVER_HISTORY.extend({
+  sightings: z.array(z.object({ server: COUNT, epochs: z.array(COUNT), logEnd: COUNT })),
   tips: z.array(
     z.object({
       unit: COUNT,
@@ -24,25 +25,27 @@ const CLAIM = SERVER_HISTORY.extend({
       hearsLeader: z.boolean(),
       commit: POSITION,
       end: POSITION,
-      lastRow: z.string().regex(/^\d{1,19}$/),
+      lastRowNs: z.string().regex(/^\d{1,19}$/),
     }),
   ),
 });
 const ANSWER = z.object({
-  claim: CLAIM,
+  summary: SUMMARY,
   findings: z.object({
     isRolledBack: z.boolean(),
     isDuplicate: z.boolean(),
     divergedUnit: COUNT.nullable(),
-    truncatedUnit: COUNT.nullable(),
+    tailConflictUnit: COUNT.nullable(),
   }),
 });
 
 export interface HistoryHandshakeOptions {
   readonly self: ServerId;
-  readonly core: () => Pick<Server, 'history' | 'logEnd' | 'isInTouch'>;
+  readonly core: () => Pick<Server, 'history' | 'logEnd'>;
   /** Called when a peer has seen a later state of this server. The process must exit. */
   readonly onRolledBack: (by: ServerId) => void;
+  /** Called when an accepted peer turns out to be rolled back. Its streams must be closed. */
+  readonly onRevoked: (peer: ServerId) => void;
 }
 
 /**
@@ -68,21 +71,27 @@ export class HistoryHandshake {
   }
 
   /** Returns the field `history` of this server's hello. */
-  claim(lane: Lane): string {
+  summary(lane: Lane): string {
     const { history, logEnd } = this.#options.core();
-    return JSON.stringify(history.claim(orderedEnd(lane, logEnd)));
+    return JSON.stringify(history.summary(logEndFor(lane, logEnd)));
   }
 
   /** `hasOtherProcess` says whether another process of that peer still has a stream open. */
   answer(hello: PeerHello, hasOtherProcess: boolean): HistoryAnswer {
     const core = this.#options.core();
     const { serverId: peer } = hello;
-    const claim = parseOrNull(CLAIM, hello.history ?? '');
-    const isDuplicate = hasOtherProcess && core.isInTouch(peer);
-    const findings = core.history.answer(peer, claim ?? this.#olderClaim(hello), isDuplicate);
-    const isAccepted = isClean(findings);
-    if (claim !== null || isAccepted)
-      return { history: JSON.stringify({ claim: core.history.claim(0), findings }), isAccepted };
+    const summary = parseOrNull(SUMMARY, hello.history ?? '');
+    const findings = core.history.checkCaller(
+      peer,
+      summary ?? this.#summaryOfOldRelease(hello),
+      hasOtherProcess,
+    );
+    const isAccepted = isAcceptable(findings);
+    if (summary !== null || isAccepted)
+      return {
+        history: JSON.stringify({ summary: core.history.summary(0), findings }),
+        isAccepted,
+      };
     if (findings.divergedUnit !== null)
       return { text: divergedText(this.#options.self, peer, findings.divergedUnit) };
     if (findings.isRolledBack) return otherDiskRefusal(rolledBackText(peer));
@@ -93,10 +102,11 @@ export class HistoryHandshake {
   refusalOf({ serverId: peer, history }: PeerWelcome): string | null {
     const answer = parseOrNull(ANSWER, history ?? '');
     if (answer === null) return null;
-    const { self, core, onRolledBack } = this.#options;
+    const { self, core, onRolledBack, onRevoked } = this.#options;
     const guard = core().history;
-    switch (guard.conclude(peer, answer.claim, answer.findings)) {
+    switch (guard.checkCallee(peer, answer.summary, answer.findings)) {
       case 'accepted':
+        for (const revoked of guard.takeRevoked()) onRevoked(revoked);
         return null;
       case 'diverged':
         return divergedText(self, peer, guard.diverged.get(peer)!);
@@ -111,31 +121,32 @@ export class HistoryHandshake {
     }
   }
 
-  /** Returns the claim of a server of release 0.5.0, whose hello has only a log position. */
-  #olderClaim({ serverId, epoch, lane, logEnd }: PeerHello): HistoryClaim {
+  /** Returns the summary of a server of release 0.5.0, whose hello has only a log position. */
+  #summaryOfOldRelease({ serverId, epoch, lane, logEnd }: PeerHello): HistorySummary {
     const isSeen = this.#options.core().history.histories.get(serverId)?.epoch === epoch;
     return {
       epoch,
       incarnations: [],
-      logEnd: isSeen ? orderedEnd(lane, logEnd) : logEnd,
+      logEnd: isSeen ? logEndFor(lane, logEnd) : logEnd,
       tips: [],
+      sightings: [],
     };
   }
 }
 
 /**
- * Returns the log position to claim on a stream. Heartbeats travel on the control stream, so they
+ * Returns the log position to summary on a stream. Heartbeats travel on the control stream, so they
  * may overtake the bulk stream's hello with a later position.
  */
-function orderedEnd(lane: Lane, logEnd: number): number {
+function logEndFor(lane: Lane, logEnd: number): number {
   return lane === 'control' ? logEnd : 0;
 }
 
 function divergedText(self: ServerId, peer: ServerId, unit: number): string {
   const where = unit === 0 ? 'the registry' : `unit ${unit}`;
   return (
-    `history_diverged: servers ${self} and ${peer} have committed different entries in ${where}, so acknowledged transfers may be lost. ` +
-    "The server without a leader keeps them: stop it, run 'evenkeel salvage' on its data folder, and then 'evenkeel member replace --keep-data'"
+    `history_diverged: servers ${self} and ${peer} have conflicting entries in ${where}, so acknowledged transfers may be lost. ` +
+    "The server in quarantine, which knows no leader, keeps them: stop it, run 'evenkeel salvage' on its data folder, and then 'evenkeel member replace --keep-data'"
   );
 }
 

@@ -30,7 +30,7 @@ export interface PeerLinksOptions extends Omit<HelloRules, 'peerOf'> {
   /** Returns the position up to which this server's write-ahead log is durable. */
   logEnd(): number;
   /** The check for rollbacks, clones and diverged histories in each handshake. */
-  readonly history?: Pick<HistoryHandshake, 'claim' | 'answer' | 'refusalOf'>;
+  readonly history?: Pick<HistoryHandshake, 'summary' | 'answer' | 'refusalOf'>;
   /** All servers of the cluster except this one. */
   readonly peers: readonly PeerEndpoint[];
   /** This server's TLS credentials, or null if it runs without TLS. */
@@ -60,8 +60,8 @@ export interface PeerLinksOptions extends Omit<HelloRules, 'peerOf'> {
   /** Called at the first accepted handshake of each of a peer's processes. */
   onPeerStarted?(id: ServerId): void;
   /**
-   * Called when a peer refuses this server for having another disk or a shorter log than before.
-   * This process must exit.
+   * Called when a peer refuses this server for having another disk than before, or, if it runs
+   * release 0.5.0, a shorter log. This process must exit.
    */
   onDisowned?(by: ServerId, reason: string): void;
   /**
@@ -271,7 +271,7 @@ export class PeerLinks {
             serverId: options.self,
             lane,
             logEnd: options.logEnd(),
-            history: options.history?.claim(lane),
+            history: options.history?.summary(lane),
           }),
         refusalOf: (welcome) =>
           this.#versions.refusalOf(welcome) ?? options.history?.refusalOf(welcome) ?? null,
@@ -309,6 +309,8 @@ export class PeerLinks {
     if (peer.state === 'down') peer.state = 'unknown';
     if (peer.epoch === epoch) return;
     peer.epoch = epoch;
+    // Only this server's own handshake can tell it what the new process knows.
+    for (const lane of Object.values(peer.lanes)) lane.dialNow();
     this.#options.onPeerStarted?.(id);
   }
 

@@ -50,8 +50,8 @@ export interface OutgoingStreamOptions {
    */
   onRefused(): void;
   /**
-   * Called when the peer refuses this server for good, for having another disk or a shorter log
-   * than before.
+   * Called when the peer refuses this server for good, for having another disk than before. A
+   * peer of release 0.5.0 also does so for a shorter log.
    */
   onDisowned(reason: string): void;
   /**
@@ -161,6 +161,11 @@ export class OutgoingStream {
     this.#isPartitioned = silent;
     this.#queue.relink(nowMs, link);
     this.flush(nowMs);
+  }
+
+  /** Ends a backoff early, because the peer is known to be back. */
+  dialNow(): void {
+    if (this.#state.name === 'waiting') this.#wait(0);
   }
 
   /** Closes the connection and opens a new one. Does nothing unless it is open. */
@@ -293,9 +298,11 @@ export class OutgoingStream {
   #welcomed(call: OutgoingCall, reply: Uint8Array): void {
     const { peer, lane, log } = this.#options;
     const welcome = welcomeOf(reply);
+    // A server that has taken over the peer's address may know that this one was rolled back.
+    const ownRefusal = welcome && this.#options.refusalOf(welcome);
     const refusal =
       welcome?.serverId === peer.id
-        ? this.#options.refusalOf(welcome)
+        ? ownRefusal
         : `${peer.address} answers as ${welcome === null ? 'something else' : `server ${welcome.serverId}`}`;
     if (refusal !== null) {
       this.#refuse(refusal);

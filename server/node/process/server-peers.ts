@@ -53,7 +53,7 @@ export class ServerPeers {
   readonly #notices: NoticeSender;
   #knownTopology: Topology | null = null;
   #members: readonly NamedServer[];
-  /** Whether every reachable peer has had its chance to refuse this process. */
+  /** Whether this process has dialled each peer once, and none has kept it out. */
   #isAdmitted = false;
 
   /**
@@ -79,6 +79,7 @@ export class ServerPeers {
       self: config.server,
       core,
       onRolledBack: (by) => fatal(markRefused(folder.path, config.server, by)),
+      onRevoked: (peer) => this.links.reconnect(peer),
     });
     this.fence = new PromotionFence({
       ...options,

@@ -48,7 +48,7 @@ import { type DataFolder, openDataFolder } from '../../system/files/data-folder.
 import { NodeDisk } from '../../system/files/disk.ts';
 import { FlushThread } from '../../system/files/flush-thread.ts';
 import { assertNotPromoted } from '../../system/files/promoted-folder.ts';
-import { assertNotRefused, endReadmission } from '../../system/files/refused-folder.ts';
+import { assertNotRefused } from '../../system/files/refused-folder.ts';
 import { bind } from '../../system/net/bind.ts';
 import { installResolver } from '../../system/net/install-resolver.ts';
 import { ServerCalls } from '../../system/net/server-calls.ts';
@@ -217,7 +217,6 @@ export class ServerProcess {
       recordStart(folder.path);
       // Handshakes compare the applied state, so it should include all that the log has committed.
       await within(REPLAY_MS_MAX, () => starting.#core.hasReplayed);
-      endReadmission(folder.path);
       await starting.links.listen(config.peerListen);
       await starting.#contactPeers();
       starting.#address = await bind(

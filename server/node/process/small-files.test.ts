@@ -149,7 +149,7 @@ it('peer-disks.json refuses no healthy peer, and is written again', () => {
 
 it('histories.json holds nothing that was not written, and is written again', async () => {
   const historiesAt = (logEnd: number) =>
-    new Map([[2, { epoch: 7, incarnations: [{ epoch: 7, logStart: 1 }], logEnd }]]);
+    new Map([[2, { epoch: 7, incarnations: [{ epoch: 7, startPosition: 1 }], logEnd }]]);
   const stored = () => new HistoryFile(folder, quiet).stored;
   new HistoryFile(folder, quiet).save(historiesAt(4_000));
   const older = read('histories.json');

@@ -1,25 +1,33 @@
-// A server that a peer has found to be rolled back marks its data folder. Otherwise it could be
-// restarted while that peer is down, and form a majority with one that doesn't know.
+// A server that is found to be rolled back, or to have diverged, marks its data folder. Otherwise
+// it could be restarted while the peer that knows is down, and join one that doesn't.
 
-import { existsSync, renameSync, rmSync } from 'node:fs';
+import { existsSync, readFileSync, renameSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { EvenkeelError } from '../../core/error.ts';
 import { writeAtomicText } from './atomic-file.ts';
 import { syncPath } from './sync-path.ts';
 
 const REFUSED = 'refused';
-/** The mark `refused`, renamed by `member readmit`. The next start consumes it. */
+/** The mark of a quarantine. It holds the number of a unit that has diverged. */
+const DIVERGED = 'diverged';
+/** One of the other marks, renamed by `member readmit`. The next start consumes it. */
 const READMITTED = 'readmitted';
 
 /** Marks the folder of server `self` as refused by a peer, and returns the error to exit with. */
 export function markRefused(folder: string, self: number, by: number): EvenkeelError {
   const error = refusedError(self, `server ${by}`);
-  try {
-    writeAtomicText(folder, REFUSED, `${error.message}\n`);
-  } catch {
-    // The disk may be full. The peer refuses this server at its next start too.
-  }
+  writeMark(folder, REFUSED, error.message);
   return error;
+}
+
+export function markDiverged(folder: string, unit: number): void {
+  writeMark(folder, DIVERGED, `${unit}`);
+}
+
+/** Returns the unit that `markDiverged` has named, or null if the folder has no such mark. */
+export function divergedUnitOf(folder: string): number | null {
+  const path = join(folder, DIVERGED);
+  return existsSync(path) ? Number.parseInt(readFileSync(path, 'utf8'), 10) || 0 : null;
 }
 
 /** Throws `disk_replaced` if a peer has refused this folder, and no operator has readmitted it. */
@@ -28,14 +36,15 @@ export function assertNotRefused(folder: string, self: number): void {
 }
 
 /**
- * Makes the next start on this folder override what peers have seen of the server. Returns false if
- * no peer has refused the folder, and changes nothing then.
+ * Makes the next start on this folder override what peers have seen of the server, and ends a
+ * quarantine. Returns false if the folder has no mark, and changes nothing then.
  */
 export function readmit(folder: string): boolean {
-  if (!existsSync(join(folder, REFUSED))) return isReadmitted(folder);
-  renameSync(join(folder, REFUSED), join(folder, READMITTED));
-  syncPath(folder);
-  return true;
+  for (const mark of [REFUSED, DIVERGED].filter((name) => existsSync(join(folder, name)))) {
+    renameSync(join(folder, mark), join(folder, READMITTED));
+    syncPath(folder);
+  }
+  return isReadmitted(folder);
 }
 
 export function isReadmitted(folder: string): boolean {
@@ -45,6 +54,14 @@ export function isReadmitted(folder: string): boolean {
 /** Removes the mark of `readmit`, once the server's history has recorded it. */
 export function endReadmission(folder: string): void {
   rmSync(join(folder, READMITTED), { force: true });
+}
+
+function writeMark(folder: string, name: string, text: string): void {
+  try {
+    writeAtomicText(folder, name, `${text}\n`);
+  } catch {
+    // The disk may be full. The same peer gives the same verdict at the next start.
+  }
 }
 
 function refusedError(self: number, peer: string): EvenkeelError {
