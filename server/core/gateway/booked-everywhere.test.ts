@@ -177,6 +177,13 @@ describe('no result cites a transfer before all its units have booked it', () =>
     expect(names(answerTo([last]))).toEqual(['exists']);
   });
 
+  it('`exists` from a further unit has the timestamp of the booked transfer', () => {
+    const { cluster } = setUp();
+    const [booked] = cluster.createTransfers([local]);
+    const [, again] = cluster.createTransfers([linked(e, f), local]);
+    expect(again).toMatchObject({ status: TransferStatus.exists, timestamp: booked!.timestamp });
+  });
+
   it('the balances in the answer include the transfer', () => {
     const { bookElsewhere, answerTo } = setUp();
     bookElsewhere([first, last]);

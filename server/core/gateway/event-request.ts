@@ -20,7 +20,7 @@ import { UNDECIDED_MS_MAX } from '../limits.ts';
 import { ReplyOutcome } from '../peers/messages.ts';
 import { AccountCompletion } from './account-completion.ts';
 import type { GatewayDone, RequestHandle } from './api.ts';
-import { awaitBookedEverywhere, mayBeEarly } from './booked-everywhere.ts';
+import { awaitBookedEverywhere, type Citation, mayBeEarly } from './booked-everywhere.ts';
 import type { GatewayContext } from './context.ts';
 import { fillAccounts } from './fill-accounts.ts';
 import { findHomes } from './find-homes.ts';
@@ -425,17 +425,18 @@ export class EventRequest implements RequestHandle {
    * coalesced request must not wait, and leaves such a transfer without a result instead.
    */
   #awaitCited(): void {
-    const ids: Uint32Array[] = [];
+    const cited: Citation[] = [];
     for (let event = 0, at = 0; event < this.#count; event += 1, at += this.#stride) {
       if (!mayBeEarly(this.#results, at)) continue;
       const id = event * RECORD_WORDS + citedIdWordOf(this.#results[at + ResultWord.status]!);
       if (this.#isCoalesced) this.#results[at + ResultWord.status] = 0;
-      else ids.push(this.#records.subarray(id, id + 4));
+      else
+        cited.push({ id: this.#records.subarray(id, id + 4), result: this.#results.subarray(at) });
     }
     const next = (error: EvenkeelError | null): void =>
       error === null ? this.#readBalances() : this.#end(error);
-    if (ids.length === 0) next(null);
-    else this.#sent.add(awaitBookedEverywhere(this.#context, ids, next));
+    if (cited.length === 0) next(null);
+    else this.#sent.add(awaitBookedEverywhere(this.#context, cited, next));
   }
 
   #readBalances(): void {
