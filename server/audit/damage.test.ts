@@ -258,8 +258,20 @@ function outcomeOf(log: number, table: string, kind: DamageKind, round: number):
     const changed = server.answers().filter((answer, i) => answer !== right[EPOCH]![i]);
     if (changed.some((answer) => !answer.startsWith('refused'))) return 'wrong export';
     server.nowMs += CHECK_MS;
-    for (const epoch of [EPOCH, EPOCH + 1])
-      if (server.follow(epoch).answers().join() !== right[epoch]!.join()) return 'not mended';
+    if (server.follow(EPOCH).answers().join() !== right[EPOCH]!.join()) return 'not mended';
+    // A wrong pointer to a page's free space harms no row until the next one is written.
+    const later = server.follow(EPOCH + 1).answers();
+    changed.push(...later.filter((answer, i) => answer !== right[EPOCH + 1]![i]));
+    if (later.join() !== right[EPOCH + 1]!.join()) {
+      server.nowMs += CHECK_MS;
+      if (
+        server
+          .follow(EPOCH + 1)
+          .answers()
+          .join() !== right[EPOCH + 1]!.join()
+      )
+        return 'not mended';
+    }
     if (changed.some((answer) => answer !== 'refused: unavailable')) return 'wrong refusal';
     if (server.findings.some((one) => one.log !== log || one.what !== 'store'))
       return 'wrong blame';
