@@ -51,7 +51,11 @@ export function* convert(database: Database, target: TargetSchema): UpgradeSteps
   }
   yield { step: 'adding tables', done: 0, total: 0 };
   const accounts = tables.filter((table) => table === 'account_row');
-  completeSchema(database, target, ['meta', 'run_list', 'run_segment', 'run_block', ...accounts]);
+  const changed = ['meta', 'note_erasure', 'run_list', 'run_segment', 'run_block', ...accounts];
+  completeSchema(database, target, changed);
+  // Nothing can verify the index of the last erasure, and one that is too low would leave erased
+  // notes in the Raft log. An upper bound is enough.
+  database.prepare('UPDATE note_erasure SET log_index = ?').run(meta.index);
   yield* applyAccountChanges(file);
   const checked = tablesOf(database);
   for (const name of checked.build(TABLE_NAMES.filter((name) => name !== 'transfer_id')))
