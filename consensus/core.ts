@@ -39,7 +39,7 @@ interface ReadRound {
 
 /**
  * How long a replica with an unconfirmed log tail refuses to vote for logs that don't reach that
- * tail, in multiples of `voteRefusalTicks` since its start.
+ * tail, in multiples of `voteRefusalTicks`.
  */
 const UNCONFIRMED_TIMEOUTS = 7;
 
@@ -58,11 +58,13 @@ export interface LogLoss {
  */
 export interface LogRecovery extends LogLoss {
   /**
-   * The replica's term when it started. That term's leader may still count acks from before the
-   * loss, but leaders of later terms don't.
+   * The replica's term when the recovery began. That term's leader may still count acks from before
+   * the loss, but leaders of later terms don't.
    */
   readonly startTerm: number;
-  /** A random id for this run of the process, so that replies to an earlier run are ignored. */
+  /** The tick at which the recovery began. */
+  readonly startTick: number;
+  /** A random id for this recovery, so that replies to an earlier one are ignored. */
   readonly context: number;
   /** The term of the leader that has set the recovery goal `index`, or 0 until one has. */
   term: number;
@@ -213,10 +215,7 @@ export function createCore(
     readRounds: [],
     readRound: 0,
     eligible: true,
-    recovery:
-      lost === null
-        ? null
-        : { ...lost, startTerm: hard.term, context: config.random(), term: 0, index: 0 },
+    recovery: lost && newRecovery(lost, config, hard.term, config.ticks ?? 0),
     matched: 0,
     readsForwarded: [],
     ticks: config.ticks ?? 0,
@@ -228,6 +227,15 @@ export function createCore(
     recovered: false,
     saved: hard,
   };
+}
+
+export function newRecovery(
+  lost: LogLoss,
+  config: RaftConfig,
+  startTerm: number,
+  startTick: number,
+): LogRecovery {
+  return { ...lost, startTerm, startTick, context: config.random(), term: 0, index: 0 };
 }
 
 export function drawCandidacyTicks(config: RaftConfig): number {
@@ -256,8 +264,8 @@ export function isPromotable(core: RaftCore): boolean {
  * campaigns by the log that it has.
  */
 export function hasTailExpired({ recovery, ticks, config }: RaftCore): boolean {
-  const endTick = (config.ticks ?? 0) + UNCONFIRMED_TIMEOUTS * config.voteRefusalTicks;
-  return recovery?.isUnconfirmed === true && ticks >= endTick;
+  if (recovery?.isUnconfirmed !== true) return false;
+  return ticks >= recovery.startTick + UNCONFIRMED_TIMEOUTS * config.voteRefusalTicks;
 }
 
 /**

@@ -30,7 +30,13 @@ import {
   requestRead,
 } from './reads.ts';
 import { changeMembership, dropLeavers, settleMembership, waive } from './reconfigure.ts';
-import { askToRecover, endRecovery, handleRecover, handleRecoverReply } from './recover.ts';
+import {
+  askToRecover,
+  endRecovery,
+  handleRecover,
+  handleRecoverReply,
+  suspectLoss,
+} from './recover.ts';
 import {
   appendOwn,
   broadcastAppend,
@@ -50,6 +56,7 @@ import { startTransfer, tickTransfer, transferWhenCaughtUp } from './transfer.ts
 import {
   EntryKind,
   type HardState,
+  type LogPosition,
   type LogStore,
   type Membership,
   type Message,
@@ -267,6 +274,15 @@ export class Raft {
     const toWork = Math.min(heartbeatTicks - (core.ticks % heartbeatTicks), ticksUntilBatch(core));
     const toCheck = Math.max(1, voteRefusalTicks + core.adaptiveTicks - core.quorumElapsed);
     return toCheck < toWork && !hearsQuorum(core) ? toCheck : toWork;
+  }
+
+  /**
+   * Tells a replica that has just started how far a peer's log reaches. A restored disk may have
+   * forgotten that it acknowledged those entries, so for a while the replica helps elect no leader
+   * that lacks them. A replica that hears a leader ignores the call.
+   */
+  suspectLoss(peerEnd: LogPosition): void {
+    if (!this.hearsLeader) suspectLoss(this.#core, peerEnd);
   }
 
   /** Starts a pre-vote, as if the election timeout had elapsed. A leader ignores the call. */

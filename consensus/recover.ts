@@ -37,10 +37,17 @@
  * has. A power cut can leave all replicas unsure about an entry that none of them has, and they
  * must not wait for ever.
  */
-import { hasTailExpired, progressOf, type RaftCore, reachesHeld, trace } from './core.ts';
+import {
+  hasTailExpired,
+  newRecovery,
+  progressOf,
+  type RaftCore,
+  reachesHeld,
+  trace,
+} from './core.ts';
 import { isUpToDate } from './log.ts';
 import { sendAppend } from './replication.ts';
-import type { PreVote, RecoverReply, RecoverRequest, Vote } from './types.ts';
+import type { LogPosition, PreVote, RecoverReply, RecoverRequest, Vote } from './types.ts';
 
 /**
  * Whether a candidate's log is at least as up to date as this replica's ever was, lost entries
@@ -52,6 +59,20 @@ export function coversLostLog(core: RaftCore, candidate: PreVote | Vote): boolea
   const { held } = recovery;
   const { lastTerm, lastIndex } = candidate;
   return held !== null && isUpToDate(lastTerm, lastIndex, held.term, held.index);
+}
+
+/**
+ * Treats the entries up to `held`, which a peer has, as an unconfirmed tail of this replica's log.
+ * It does nothing if the log reaches them, or if the replica is known to have lost entries.
+ */
+export function suspectLoss(core: RaftCore, held: LogPosition): void {
+  const { recovery, log } = core;
+  if (recovery !== null && recovery.isUnconfirmed !== true) return;
+  const end = { index: log.lastIndex(), term: log.term(log.lastIndex()) };
+  const reaches = (known: LogPosition | null | undefined): boolean =>
+    known != null && isUpToDate(known.term, known.index, held.term, held.index);
+  if (reaches(end) || (reaches(recovery?.held) && !hasTailExpired(core))) return;
+  core.recovery = newRecovery({ held, isUnconfirmed: true }, core.config, core.term, core.ticks);
 }
 
 /**

@@ -653,7 +653,7 @@ export const INCARNATIONS_MAX = 48;
 export const SIGHTED_EPOCHS_MAX = 8;
 /**
  * Maximum number of Raft groups whose histories two servers compare in a handshake: the registry,
- * and the units with the newest transfers. More would not fit the handshake's 16 KiB.
+ * and the shared units with the newest transfers. More would not fit the handshake's 16 KiB.
  */
 export const LOG_TIPS_MAX = 32;
 

@@ -127,6 +127,32 @@ describe('a restored server that a peer has seen in a later state', () => {
   });
 });
 
+it.each([21, 22, 23])(
+  'a snapshot since the last heartbeat elects no leader that lacks what a reachable peer has (seed %i)',
+  (seed) => {
+    const { world, runMs, snapshotOf, restore, until, isServing, logEnds, history } =
+      busyCluster(seed);
+    world.kill(3);
+    runMs(1_500);
+    const snapshot = snapshotOf(1);
+    runMs(40);
+    world.kill(1);
+    world.kill(2);
+    const kept = logEnds(2);
+    restore(1, snapshot);
+    for (const id of [2, 3, 1]) world.restart(id);
+    // The only server with all entries is the last to campaign.
+    world.host(2).pauseFor(1_200_000);
+    until('leaders', isServing);
+    runMs(3_000);
+    expect([...history(3).diverged]).toEqual([]);
+    const log = world.host(3).readLog();
+    expect(kept.map(({ index }, i) => log.unit(i + 1).term(index))).toEqual(
+      kept.map(({ term }) => term),
+    );
+  },
+);
+
 describe('a rollback that no running peer could detect', () => {
   /** Only server 2 has what was booked after the snapshot, and it is away when the others return. */
   function forked(seed: number, lostMs: number, sinceMs: number, server = {}) {

@@ -1,3 +1,4 @@
+import { votersOf } from '../../../consensus/membership.ts';
 import type { ServerId } from '../../../consensus/types.ts';
 import { INCARNATIONS_MAX, LOG_TIPS_MAX, SIGHTED_EPOCHS_MAX } from '../limits.ts';
 import type { Log } from '../log/log.ts';
@@ -135,14 +136,16 @@ export class HistoryGuard {
   }
 
   /**
-   * Returns this server's summary. `logEnd` must be 0 if heartbeats could overtake the summary, because
+   * Returns this server's summary for a peer. `logEnd` must be 0 if heartbeats could overtake the summary, because
    * it would then look like a rollback.
    */
-  summary(logEnd: number): HistorySummary {
+  summary(peer: ServerId, logEnd: number): HistorySummary {
     const { epoch, replicas, peers, isInTouch } = this.#options;
     const [registry, ...units] = replicas.groups.map(({ unit }) => this.#replica(unit)!);
     const lastRowOf = ({ unit }: ComparedReplica): bigint => unit!.machine.lastRowTimestamp;
-    units.sort((a, b) => Number(lastRowOf(b) - lastRowOf(a)));
+    const isShared = ({ group }: ComparedReplica): number =>
+      Number(votersOf(group.raft.membership).includes(peer));
+    units.sort((a, b) => isShared(b) - isShared(a) || Number(lastRowOf(b) - lastRowOf(a)));
     // A process that resumes from a pause still believes in its leader, but is in touch with nobody.
     const isCurrent = peers().some(isInTouch);
     const tips = (registry === undefined ? [] : [registry, ...units])
@@ -197,6 +200,11 @@ export class HistoryGuard {
     if (theirs.isRolledBack) return 'selfRolledBack';
     if (theirs.isDuplicate) return 'duplicate';
     if (own.isRolledBack) return 'peerRolledBack';
+    // The peer can't know of a rollback to an instant after this server's last heartbeat.
+    if (!this.#sightings.has(peer)) {
+      for (const { unit, end } of summary.tips)
+        this.#options.replicas.group(unit)?.raft.suspectLoss(end);
+    }
     this.#sightings.set(peer, summary.sightings);
     return 'accepted';
   }

@@ -63,7 +63,7 @@ it.each([
   (_, startPosition, hasOther, refusers, waits) => {
     const callee = serverThatSaw(1, SEEN).handshake;
     const { handshake: caller, refusedBy } = serverThatSaw(2, null, startPosition);
-    const answer = callee.answer({ ...HELLO, history: caller.summary('control') }, hasOther);
+    const answer = callee.answer({ ...HELLO, history: caller.summary(1, 'control') }, hasOther);
     const isAccepted = refusers.length === 0 && !waits;
     expect(answer).toMatchObject({ isAccepted });
     const refusal = caller.refusalOf({ serverId: 1, epoch: 1, protocolVersion: 6, ...answer });

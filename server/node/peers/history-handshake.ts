@@ -70,10 +70,10 @@ export class HistoryHandshake {
     return performance.now() < this.#duplicateUntilMs;
   }
 
-  /** Returns the field `history` of this server's hello. */
-  summary(lane: Lane): string {
+  /** Returns the field `history` of this server's hello to a peer. */
+  summary(peer: ServerId, lane: Lane): string {
     const { history, logEnd } = this.#options.core();
-    return JSON.stringify(history.summary(logEndFor(lane, logEnd)));
+    return JSON.stringify(history.summary(peer, logEndFor(lane, logEnd)));
   }
 
   /** `hasOtherProcess` says whether another process of that peer still has a stream open. */
@@ -89,7 +89,7 @@ export class HistoryHandshake {
     const isAccepted = isAcceptable(findings);
     if (summary !== null || isAccepted)
       return {
-        history: JSON.stringify({ summary: core.history.summary(0), findings }),
+        history: JSON.stringify({ summary: core.history.summary(peer, 0), findings }),
         isAccepted,
       };
     if (findings.divergedUnit !== null)
@@ -135,7 +135,7 @@ export class HistoryHandshake {
 }
 
 /**
- * Returns the log position to summary on a stream. Heartbeats travel on the control stream, so they
+ * Returns the log position to present on a stream. Heartbeats travel on the control stream, so they
  * may overtake the bulk stream's hello with a later position.
  */
 function logEndFor(lane: Lane, logEnd: number): number {
