@@ -277,9 +277,9 @@ export class Raft {
   }
 
   /**
-   * Tells a replica that has just started how far a peer's log reaches. A restored disk may have
-   * forgotten that it acknowledged those entries, so for a while the replica helps elect no leader
-   * that lacks them. A replica that hears a leader ignores the call.
+   * Tells the replica of entries that a peer has. A restored disk may have forgotten that it
+   * acknowledged them, so for a while the replica helps elect no leader that lacks them. A replica
+   * that hears a leader ignores the call.
    */
   suspectLoss(peerEnd: LogPosition): void {
     if (!this.hearsLeader) suspectLoss(this.#core, peerEnd);

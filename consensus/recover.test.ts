@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { Cluster } from './testing/cluster.ts';
+import type { LogPosition } from './types.ts';
 
 /** Server 3 has acknowledged a, b and c, and lost what followed its first entry. */
 function withCorruption(): Cluster {
@@ -171,5 +172,40 @@ describe('a replica with an unconfirmed log tail', () => {
     cluster.tick(500);
     expect(cluster.leader()).not.toBe(0);
     for (const id of [1, 2, 3]) expect(cluster.status(id).recovery).toBeNull();
+  });
+});
+
+describe('a replica that learns of entries which it may have forgotten', () => {
+  /** Only server 1 has the entry 'a', and it is down. */
+  function withLoneEntry() {
+    const cluster = new Cluster();
+    cluster.elect(1);
+    cluster.isolate(1);
+    const position = cluster.propose(1, 'a') as LogPosition;
+    cluster.settle();
+    for (const id of [1, 2, 3]) cluster.crash(id);
+    for (const id of [2, 3]) cluster.restart(id);
+    cluster.heal();
+    return { cluster, position };
+  }
+
+  it('gives up its campaign, and leaves the server that has them time to be elected', () => {
+    const { cluster, position } = withLoneEntry();
+    cluster.node(2).raft.campaign();
+    cluster.node(2).raft.suspectLoss(position);
+    cluster.tick(40);
+    expect(cluster.leader()).toBe(0);
+    cluster.restart(1);
+    cluster.tick(500);
+    expect([cluster.log(2).includes('1:a'), cluster.status(2).recovery]).toEqual([true, null]);
+  });
+
+  it('does not wait for ever, however often it is told', () => {
+    const { cluster, position } = withLoneEntry();
+    for (let i = 0; i < 500 && cluster.leader() === 0; i += 1) {
+      cluster.node(2).raft.suspectLoss(position);
+      cluster.tick();
+    }
+    expect(cluster.leader()).not.toBe(0);
   });
 });

@@ -47,6 +47,7 @@ import {
 } from './core.ts';
 import { isUpToDate } from './log.ts';
 import { sendAppend } from './replication.ts';
+import { becomeFollower } from './roles.ts';
 import type { LogPosition, PreVote, RecoverReply, RecoverRequest, Vote } from './types.ts';
 
 /**
@@ -63,15 +64,16 @@ export function coversLostLog(core: RaftCore, candidate: PreVote | Vote): boolea
 
 /**
  * Treats the entries up to `held`, which a peer has, as an unconfirmed tail of this replica's log.
- * It does nothing if the log reaches them, or if the replica is known to have lost entries.
+ * A candidate that lacks them gives up. It does nothing if the replica is known to have lost entries.
  */
 export function suspectLoss(core: RaftCore, held: LogPosition): void {
   const { recovery, log } = core;
   if (recovery !== null && recovery.isUnconfirmed !== true) return;
   const end = { index: log.lastIndex(), term: log.term(log.lastIndex()) };
-  const reaches = (known: LogPosition | null | undefined): boolean =>
-    known != null && isUpToDate(known.term, known.index, held.term, held.index);
-  if (reaches(end) || (reaches(recovery?.held) && !hasTailExpired(core))) return;
+  const reaches = ({ term, index }: LogPosition): boolean =>
+    isUpToDate(term, index, held.term, held.index);
+  if (reaches(end) || reaches(recovery?.held ?? end)) return;
+  if (core.role !== 'follower') becomeFollower(core, core.term, 0);
   core.recovery = newRecovery({ held, isUnconfirmed: true }, core.config, core.term, core.ticks);
 }
 

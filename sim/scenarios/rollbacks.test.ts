@@ -1,5 +1,6 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import type { ServerId } from '../../consensus/types.ts';
+import { HistoryGuard } from '../../server/core/history/history-guard.ts';
 import { RECORDS_OFFSET } from '../../server/core/log/format.ts';
 import { startedWorld } from '../testing/started-world.ts';
 import { shakeHands } from '../world/handshakes.ts';
@@ -197,6 +198,24 @@ describe('a rollback that no running peer could detect', () => {
     expect(logEnds(2)).toEqual(kept);
     expect(world.host(2).server!.units.map(({ books }) => books.corruption)).toEqual([null, null]);
     expect([refused, isServing()]).toEqual([[], true]);
+  });
+
+  it('quarantines it at the first append, if the handshake has left the units out', () => {
+    const { summary } = HistoryGuard.prototype;
+    const spy = vi.spyOn(HistoryGuard.prototype, 'summary').mockImplementation(function (
+      this: HistoryGuard,
+      ...args
+    ) {
+      return { ...summary.apply(this, args), tips: [] };
+    });
+    onTestFinished(() => spy.mockRestore());
+    const { world, runMs, history, logEnds } = forked(18, 700, 2_000);
+    const kept = logEnds(2);
+    world.restart(2);
+    runMs(5_000);
+    expect([history(2).isQuarantined, history(2).diverged.size > 0]).toEqual([true, true]);
+    expect(logEnds(2)).toEqual(kept);
+    expect(world.host(2).server!.units.map(({ books }) => books.corruption)).toEqual([null, null]);
   });
 
   it('keeps the quarantine after a restart, also when no peer answers', () => {

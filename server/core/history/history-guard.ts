@@ -1,5 +1,5 @@
 import { votersOf } from '../../../consensus/membership.ts';
-import type { ServerId } from '../../../consensus/types.ts';
+import type { Append, ServerId } from '../../../consensus/types.ts';
 import { INCARNATIONS_MAX, LOG_TIPS_MAX, SIGHTED_EPOCHS_MAX } from '../limits.ts';
 import type { Log } from '../log/log.ts';
 import type { EnvelopeMessage } from '../peers/messages.ts';
@@ -17,6 +17,7 @@ import {
   contradictsCommit,
   contradictsTail,
   type LogTip,
+  overwritesCommit,
   tipOf,
 } from './log-tips.ts';
 
@@ -147,7 +148,7 @@ export class HistoryGuard {
       Number(votersOf(group.raft.membership).includes(peer));
     units.sort((a, b) => isShared(b) - isShared(a) || Number(lastRowOf(b) - lastRowOf(a)));
     // A process that resumes from a pause still believes in its leader, but is in touch with nobody.
-    const isCurrent = peers().some(isInTouch);
+    const isCurrent = peers().some(isInTouch) && !this.isQuarantined;
     const tips = (registry === undefined ? [] : [registry, ...units])
       .slice(0, LOG_TIPS_MAX)
       .map(tipOf)
@@ -190,23 +191,44 @@ export class HistoryGuard {
       // The history that has a leader has a majority, and clients have been using it.
       const hasPeerLeader = summary.tips.some((tip) => tip.unit === unit && tip.hearsLeader);
       const isLeaderless = this.#replica(unit)?.group.raft.hearsLeader === false;
-      if (hasPeerLeader && isLeaderless && !this.isQuarantined) {
-        this.#quarantinedUnit = unit;
-        this.#options.store?.saveQuarantine(unit);
-      }
+      if (hasPeerLeader && isLeaderless) this.#quarantine(unit);
       return 'diverged';
     }
     this.#diverged.delete(peer);
     if (theirs.isRolledBack) return 'selfRolledBack';
     if (theirs.isDuplicate) return 'duplicate';
     if (own.isRolledBack) return 'peerRolledBack';
-    // The peer can't know of a rollback to an instant after this server's last heartbeat.
-    if (!this.#sightings.has(peer)) {
-      for (const { unit, end } of summary.tips)
-        this.#options.replicas.group(unit)?.raft.suspectLoss(end);
-    }
+    this.#deferTo(peer, summary.tips);
     this.#sightings.set(peer, summary.sightings);
     return 'accepted';
+  }
+
+  /**
+   * Keeps this server from electing a leader that lacks the peer's entries, because nobody can tell
+   * a rollback to an instant after a voter's last heartbeat. Uncommitted entries count only at the
+   * first contact, since waiting for them can delay a failover.
+   */
+  #deferTo(peer: ServerId, tips: readonly LogTip[]): void {
+    const isFirstContact = !this.#sightings.has(peer);
+    for (const { unit, end, commit } of tips)
+      this.#options.replicas.group(unit)?.raft.suspectLoss(isFirstContact ? end : commit);
+  }
+
+  /**
+   * Goes into quarantine, and returns false, if a leader's append contradicts entries that this
+   * replica knows to be committed. Raft would skip those entries without comparing them.
+   */
+  acceptsAppend(group: RaftGroup, append: Append): boolean {
+    if (!overwritesCommit(group, this.#options.log.unit(group.unit), append)) return true;
+    this.#diverged.set(append.from, group.unit);
+    this.#quarantine(group.unit);
+    return false;
+  }
+
+  #quarantine(unit: number): void {
+    if (this.isQuarantined) return;
+    this.#quarantinedUnit = unit;
+    this.#options.store?.saveQuarantine(unit);
   }
 
   /**

@@ -1,6 +1,12 @@
 import { expect, it } from 'vitest';
-import { EntryKind } from '../../../consensus/types.ts';
-import { type ComparedReplica, contradictsCommit, contradictsTail, tipOf } from './log-tips.ts';
+import { type Append, EntryKind } from '../../../consensus/types.ts';
+import {
+  type ComparedReplica,
+  contradictsCommit,
+  contradictsTail,
+  overwritesCommit,
+  tipOf,
+} from './log-tips.ts';
 
 /**
  * Builds a replica from a log such as '1a 1b | 2c'. An entry is its term and its content, or '-' for
@@ -47,4 +53,19 @@ it.each([
     isDiverged,
     isTailLost,
   ]);
+});
+
+it.each([
+  ['repeats committed entries', '1a 1b 1c |', 2, [1, 1], [1, 1, 2], false],
+  ['replaces an uncommitted tail', '1a 1b | 1c', 2, [2, 1], [2], false],
+  ['comes from a deposed leader', '1a 2- 2b |', 1, [1, 1], [1], false],
+  ['probes beyond the commit', '1a 1b |', 2, [3, 2], [], false],
+  ['replaces a committed entry', '1a 1b 1c |', 2, [2, 1], [2], true],
+  ['follows another entry at the commit', '1a 1b |', 2, [2, 2], [], true],
+  ['follows another entry before the commit', '1a 3b 3c |', 4, [2, 2], [], true],
+])('an append that %s', (_, ours, term, [prevIndex, prevTerm], terms, overwrites) => {
+  const { group, log } = replica(ours);
+  const entries = terms.map((one) => ({ term: one }));
+  const append = { term, prevIndex, prevTerm, entries } as unknown as Append;
+  expect(overwritesCommit(group, log, append)).toBe(overwrites);
 });

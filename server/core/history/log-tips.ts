@@ -1,5 +1,5 @@
 import { crc32 } from 'node:zlib';
-import { EntryKind, type LogPosition } from '../../../consensus/types.ts';
+import { type Append, EntryKind, type LogPosition } from '../../../consensus/types.ts';
 import type { UnitLog } from '../log/log.ts';
 import type { RaftGroup } from '../replication/group.ts';
 import type { LedgerUnit } from '../unit/unit.ts';
@@ -49,6 +49,21 @@ export function tipOf({ group, log, unit }: ComparedReplica): LogTip {
 export function contradictsCommit(replica: ComparedReplica, tip: LogTip): boolean {
   if (breaksLogMatching(replica.log, tip.end)) return true;
   return differsAt(replica, tip, tip.commit) ?? lacksLastRow(replica, tip);
+}
+
+/**
+ * Whether an append of a current leader has another term at an index that this replica knows to be
+ * committed. Leader Completeness rules that out, unless a voter was rolled back.
+ */
+export function overwritesCommit(group: RaftGroup, log: UnitLog, append: Append): boolean {
+  const { prevIndex, prevTerm, entries } = append;
+  if (prevIndex > group.loggedCommit || append.term < group.raft.term) return false;
+  // Terms only grow along a log, and equal terms at one index imply equal logs up to there.
+  const index = Math.min(group.loggedCommit, prevIndex + entries.length);
+  const term = entries[index - prevIndex - 1]?.term ?? prevTerm;
+  const oldest = log.firstIndex() - 1;
+  if (index === 0 || group.isInstalling) return false;
+  return index >= oldest ? term !== log.term(index) : term > log.term(oldest);
 }
 
 /**

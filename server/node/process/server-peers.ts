@@ -180,7 +180,11 @@ export class ServerPeers {
       links,
       bulkQueueBytesMax: limits.peerQueueBytes,
       receive: (from, message) => {
-        if (this.#takesPart() && !this.#removed.has(from)) this.#options.receive(from, message);
+        if (!this.#takesPart() || this.#removed.has(from)) return;
+        this.#options.receive(from, message);
+        // New handshakes tell the peers why this server has fallen silent.
+        if (core().history.isQuarantined)
+          for (const { id } of this.links.stats()) this.links.reconnect(id);
       },
       onPeerDown: (id) => input(() => core().serverDown(id)),
       onDisowned: (by, reason) =>
