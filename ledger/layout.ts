@@ -525,7 +525,7 @@ export const ResultFlag = {
    * The status cites a stored transfer that another unit may not have booked yet. A unit's leader
    * sets it in its response, and the state machine never does.
    */
-  early: 1 << 3,
+  premature: 1 << 3,
 } as const;
 
 /**

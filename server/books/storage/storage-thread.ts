@@ -323,10 +323,10 @@ export class StorageThread {
         break;
       case 'locked':
       case 'full':
-        this.#locked(message.unit, message.kind);
+        this.#writesBlocked(message.unit, message.kind);
         break;
       case 'unlocked':
-        this.#unlocked(message.unit);
+        this.#writesResumed(message.unit);
         break;
       case 'closed':
         this.#closed(message.unit);
@@ -334,7 +334,7 @@ export class StorageThread {
     }
   }
 
-  #locked(unit: number, cause: 'locked' | 'full'): void {
+  #writesBlocked(unit: number, cause: 'locked' | 'full'): void {
     const open = this.#units.get(unit);
     if (open === undefined) return;
     const { file } = open.books;
@@ -349,7 +349,7 @@ export class StorageThread {
     open.lock = { timer: timer.unref(), isLogged: false };
   }
 
-  #unlocked(unit: number): void {
+  #writesResumed(unit: number): void {
     const open = this.#units.get(unit);
     if (open === undefined || open.lock === null) return;
     clearTimeout(open.lock.timer);

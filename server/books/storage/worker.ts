@@ -1,6 +1,6 @@
 import { parentPort, workerData } from 'node:worker_threads';
 import type { WriteBatch } from '../../../ledger/write-batch.ts';
-import { isWriteRefused, NO_SPACE_RETRY_MS } from '../../system/files/no-space.ts';
+import { isOutOfSpace, NO_SPACE_RETRY_MS } from '../../system/files/no-space.ts';
 import { workInBackground } from '../../system/priority.ts';
 import { isCorruption } from '../file/corruption.ts';
 import { switchGeneration, syncWal } from '../file/generation.ts';
@@ -46,7 +46,7 @@ function work(unit: number, messages: ToStorage[]): void {
       handle(message);
     } catch (error) {
       if (!mustWait(error)) throw error;
-      const isFull = isWriteRefused(error);
+      const isFull = isOutOfSpace(error);
       const queue = messages.slice(i);
       queues.set(unit, queue);
       if (!wasWaiting) post({ kind: isFull ? 'full' : 'locked', unit });
@@ -65,7 +65,7 @@ function work(unit: number, messages: ToStorage[]): void {
 
 /** Whether a message has failed on another program's lock or a full disk, and can be retried. */
 function mustWait(error: unknown): boolean {
-  return error instanceof BooksLocked || isWriteRefused(error);
+  return error instanceof BooksLocked || isOutOfSpace(error);
 }
 
 /** Executes one message. Throws an error for which `mustWait` is true if it is to be retried. */
@@ -165,7 +165,7 @@ function keepUpWal(unit: number, writer: BooksWriter): void {
     writer.keepUpWal();
   } catch (error) {
     // On a full disk the commits stay in the WAL, and a later checkpoint copies them.
-    if (!isWriteRefused(error) && !postIfCorrupt(unit, error))
+    if (!isOutOfSpace(error) && !postIfCorrupt(unit, error))
       post({ kind: 'failed', unit, error: `checkpoint: ${describe(error)}` });
   }
 }
@@ -189,7 +189,7 @@ function scrub(unit: number, id: number): void {
     const isDone = writers.get(unit)?.emptyWal() === true;
     post(isDone ? { kind: 'done', id, error: null } : { kind: 'postponed', id });
   } catch (error) {
-    if (isWriteRefused(error) || postIfCorrupt(unit, error)) post({ kind: 'postponed', id });
+    if (isOutOfSpace(error) || postIfCorrupt(unit, error)) post({ kind: 'postponed', id });
     else post({ kind: 'done', id, error: `checkpoint: ${describe(error)}` });
   }
 }

@@ -1,5 +1,5 @@
 // The wait that keeps `exists`, and the other results that cite a stored transfer, from coming
-// before reads show that transfer. unit/early-answers.ts explains when they could.
+// before reads show that transfer. unit/premature-results.ts explains when they could.
 
 import { citedIdWordOf, NOT_CITED } from '../../../ledger/cited-transfer.ts';
 import { ResultFlag, ResultWord, TransferWord } from '../../../ledger/layout.ts';
@@ -22,7 +22,7 @@ import { WaitingRead } from './waiting-read.ts';
  */
 export function mayBeEarly(results: Uint32Array, at: number): boolean {
   if (citedIdWordOf(results[at + ResultWord.status]!) === NOT_CITED) return false;
-  const isFlagged = (results[at + ResultWord.flags]! & ResultFlag.early) !== 0;
+  const isFlagged = (results[at + ResultWord.flags]! & ResultFlag.premature) !== 0;
   return isFlagged || results[at + ResultWord.unit] !== 0;
 }
 

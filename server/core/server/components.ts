@@ -236,6 +236,7 @@ export function openUnit(
       onWork: () => rounds.mark(unit),
       sendRaft: (message) => peers.sendRaft(unit, message),
       peers: {
+        // The version is 0 for a peer that was not heard lately.
         isHeard: (peer) => health.ruleVersionOf(peer) > 0,
         send: (to, message) => env.send(to, message),
       },

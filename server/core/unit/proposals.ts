@@ -10,7 +10,7 @@ import {
 import type { EntryResults } from '../../../ledger/machine/machine.ts';
 import { ReplyOutcome } from '../peers/messages.ts';
 import { AwaitedCrossings, NO_RESULTS, type ProposalDone } from './awaited-crossings.ts';
-import type { EarlyAnswers } from './early-answers.ts';
+import type { PrematureResultDetector } from './premature-results.ts';
 import type { UnansweredRequest } from './unanswered-requests.ts';
 
 /**
@@ -153,9 +153,14 @@ export class Proposals {
   /**
    * Handles an applied entry. If this leader proposed it, passes each proposer its results, at once
    * or when its cross-unit transfers are complete, and returns the monotonic time of the proposal.
-   * Otherwise returns null. `early` sees each proposal's results first, and may flag them.
+   * Otherwise returns null. `detector` sees each proposal's results first, and may flag them.
    */
-  applied(index: number, term: number, results: EntryResults, early?: EarlyAnswers): number | null {
+  applied(
+    index: number,
+    term: number,
+    results: EntryResults,
+    detector?: PrematureResultDetector,
+  ): number | null {
     const entry = this.#entries[0];
     if (entry === undefined || entry.index > index) return null;
     if (entry.index !== index || entry.term !== term) {
@@ -176,7 +181,7 @@ export class Proposals {
     entry.proposals.forEach((proposal, i) => {
       const { offset, count, stride } = results.subBatches[i]!;
       const own = words.subarray(offset, offset + count * stride);
-      early?.applied(proposal.words, own, stride);
+      detector?.applied(proposal.words, own, stride);
       this.crossings.add(own, stride, proposal.done, proposal.request?.partial !== undefined);
     });
     return entry.proposedMs;

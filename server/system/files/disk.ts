@@ -17,7 +17,7 @@ import { type Disk, type DiskDone, DiskError, type DiskWrite } from '../../core/
 import { type CompressorOptions, SegmentCompressor } from './compressor.ts';
 import type { FlushThread } from './flush-thread.ts';
 import { freeFile } from './free-file.ts';
-import { isWriteRefused, NO_SPACE_RETRY_MS } from './no-space.ts';
+import { isOutOfSpace, NO_SPACE_RETRY_MS } from './no-space.ts';
 import { isDraft, OpenFile } from './open-file.ts';
 
 /** Maximum buffers in one `writev` on Linux (IOV_MAX). */
@@ -114,7 +114,7 @@ export class NodeDisk implements Disk {
       const thread = canUseThread ? this.#thread : null;
       const ended = timed(flushed, () => thread!.tookMs);
       const afterThread: DiskDone = (error) =>
-        error !== null && isWriteRefused(error) ? flushInPool() : ended(error);
+        error !== null && isOutOfSpace(error) ? flushInPool() : ended(error);
       if (thread?.tryFlush(file.fd, writes, afterThread) !== true) flushInPool();
     });
   }
@@ -180,7 +180,7 @@ export class NodeDisk implements Disk {
    */
   #write(file: OpenFile, writes: readonly DiskWrite[], done: DiskDone): void {
     writeTo(file, writes, (error) => {
-      if (error === null || !this.waitsForSpace || !isWriteRefused(error)) done(error);
+      if (error === null || !this.waitsForSpace || !isOutOfSpace(error)) done(error);
       else setTimeout(() => this.#write(file, writes, done), NO_SPACE_RETRY_MS);
     });
   }

@@ -1,7 +1,7 @@
 import { fdatasyncSync, writeSync } from 'node:fs';
 import { parentPort, workerData } from 'node:worker_threads';
 import { FlushMemory, FlushPhase } from './flush-memory.ts';
-import { isWriteRefused } from './no-space.ts';
+import { isOutOfSpace } from './no-space.ts';
 
 // The flush thread: sleeps until it gets log writes, then writes and syncs them. It keeps normal
 // priority, because clients wait for it.
@@ -31,7 +31,7 @@ function flush(): void {
     memory.forEachWrite(writeAll);
     fdatasyncSync(memory.fd);
   } catch (error) {
-    if (!isWriteRefused(error)) throw error;
+    if (!isOutOfSpace(error)) throw error;
     memory.failure = (error as Error).message;
   }
 }

@@ -1,13 +1,13 @@
 import { expect, it } from 'vitest';
 import { DiskError } from '../../core/disk.ts';
-import { asDiskFull, isWriteRefused } from './no-space.ts';
+import { asDiskFull, isOutOfSpace } from './no-space.ts';
 
 const noSpace = (call: string): Error => new Error(`ENOSPC: no space left on device, ${call}`);
 
 it('lets a write be tried again, but never a sync', () => {
-  expect(isWriteRefused(noSpace('write'))).toBe(true);
-  expect(isWriteRefused(noSpace('fdatasync'))).toBe(false);
-  expect(isWriteRefused(new Error('EIO: i/o error, write'))).toBe(false);
+  expect(isOutOfSpace(noSpace('write'))).toBe(true);
+  expect(isOutOfSpace(noSpace('fdatasync'))).toBe(false);
+  expect(isOutOfSpace(new Error('EIO: i/o error, write'))).toBe(false);
 });
 
 it('gives the code disk_full only to an error that a lack of space has caused', () => {

@@ -7,7 +7,7 @@ export const NO_SPACE_RETRY_MS = 1_000;
  * Whether a write or an SQLite transaction was refused for lack of space, and can be tried again.
  * A failed sync never counts: the kernel may have dropped the data, and a second sync would succeed.
  */
-export function isWriteRefused(error: unknown): boolean {
+export function isOutOfSpace(error: unknown): boolean {
   const { code, message } = (error ?? {}) as { code?: unknown; message?: string };
   if (code === 'SQLITE_FULL' || code === 'SQLITE_IOERR_SHMSIZE') return true;
   // Only the message crosses from the flush thread.
@@ -28,5 +28,5 @@ export function asDiskFull(error: Error): Error {
 function isCausedByFullDisk(error: unknown): boolean {
   if (!(error instanceof Error)) return false;
   const isNamed = /\b(ENOSPC|SQLITE_FULL): /.test(error.message);
-  return isNamed || isWriteRefused(error) || isCausedByFullDisk(error.cause);
+  return isNamed || isOutOfSpace(error) || isCausedByFullDisk(error.cause);
 }

@@ -56,8 +56,8 @@ const LIST_ALL = new Uint32Array(CROSSINGS_QUERY_WORDS).with(
   READ_ROWS_MAX,
 );
 
-/** Sets `ResultFlag.early` in a leader's results. Nothing of it is replicated or stored. */
-export class EarlyAnswers {
+/** Sets `ResultFlag.premature` in a leader's results. Nothing of it is replicated or stored. */
+export class PrematureResultDetector {
   readonly #state: Pick<AppliedState, 'machine' | 'books'>;
   readonly #router: Router;
   readonly #otherUnits: readonly number[];
@@ -70,7 +70,7 @@ export class EarlyAnswers {
    * The row timestamp (ns) up to which `#forwarded` may lack ids. 0 once all other units have listed
    * their open crossings.
    */
-  #unknownThrough = 0n;
+  #untrackedThroughNs = 0n;
   /** Size of `#forwarded` beyond which it is rebuilt from the crossings that are still open. */
   #sizeMax = 0;
   /** The requests for these lists, until all are answered. */
@@ -89,7 +89,7 @@ export class EarlyAnswers {
   start(): void {
     this.stop();
     const { machine } = this.#state;
-    this.#unknownThrough = machine.lastRowTimestamp;
+    this.#untrackedThroughNs = machine.lastRowTimestamp;
     const open = machine.openCrossings();
     for (let at = 0; at < open.length; at += OPEN_ROW_WORDS) {
       if (open[at + OpenRowWord.requester] !== 0) this.#remember(open, at + OpenRowWord.record);
@@ -111,7 +111,7 @@ export class EarlyAnswers {
     let record = SUB_BATCH_HEADER_WORDS;
     for (let at = 0; at < results.length; at += stride, record += RECORD_WORDS) {
       if (this.#isSuspect(subBatch, record, results[at + ResultWord.status]!))
-        results[at + ResultWord.flags]! |= ResultFlag.early;
+        results[at + ResultWord.flags]! |= ResultFlag.premature;
     }
   }
 
@@ -141,12 +141,12 @@ export class EarlyAnswers {
     if (this.#forwarded.has(hashId(0, words, id))) return true;
     // A single transfer is booked last in its debit unit, which has a say in every `exists`.
     const isPlainRepeat = status === TransferStatus.exists && !startsAtCredit(words, record);
-    if (isPlainRepeat && this.#unknownThrough === 0n) return false;
+    if (isPlainRepeat && this.#untrackedThroughNs === 0n) return false;
     // The entry has just read this row, so reading it again meets no corruption.
     const [row] = findTransfers(this.#state, words.subarray(id, id + 4));
     if (!(row instanceof Uint32Array) || (otherUnitOf(row) === 0 && !isChained(row))) return false;
     // A row with neither mark is the deciding side of a single transfer, which is booked first.
-    if (rowTimestampOf(row) > this.#unknownThrough) return !isChained(row) && !startedHere(row);
+    if (rowTimestampOf(row) > this.#untrackedThroughNs) return !isChained(row) && !startedHere(row);
     this.#listOpenCrossings();
     return true;
   }
@@ -162,7 +162,7 @@ export class EarlyAnswers {
       for (const list of lists)
         for (let at = 0; at < list.length; at += CROSSING_WORDS) this.#remember(list, at);
       this.#sizeMax = this.#forwarded.size + FORWARDED_IDS_MAX;
-      this.#unknownThrough = 0n;
+      this.#untrackedThroughNs = 0n;
     });
   }
 }
