@@ -13,6 +13,7 @@ import { MoveWatch } from './move-watch.ts';
 import { addProblem } from './problems.ts';
 import { PromiseWatch } from './promise-watch.ts';
 import { QuorumWatch } from './quorum-watch.ts';
+import { RollbackWatch } from './rollback-watch.ts';
 import { TimeWatch } from './time-watch.ts';
 
 /**
@@ -32,6 +33,7 @@ export class SafetyWatch implements WorldWatcher {
   readonly moves = new MoveWatch();
   readonly times = new BookingTimes();
   readonly ledgerTime = new TimeWatch();
+  readonly rollbacks = new RollbackWatch();
   leadersSeen = 0;
   termsSeen = 0;
   entriesSeen = 0;
@@ -142,7 +144,9 @@ export class SafetyWatch implements WorldWatcher {
    * Checks that a server which has just restarted and read its disk still has all that its Raft
    * messages promised.
    */
-  started({ id, disk, server, isRestored }: Host): void {
+  started(host: Host): void {
+    const { id, disk, server, isRestored } = host;
+    if (isRestored && this.#world !== null) this.rollbacks.restored(this.#world, host);
     const { lies, lostWrites, damagedReads } = disk.counts;
     // A disk that fakes syncs, misplaces writes or corrupts data breaks promises through no fault
     // of the server.
@@ -190,6 +194,7 @@ export class SafetyWatch implements WorldWatcher {
     this.entriesSeen += 1;
     const wrong = log.add(entry, results, nowUs);
     if (wrong !== null) {
+      this.rollbacks.changed(unit, entry.index);
       addProblem(
         this.wrongEntries,
         `unit ${unit}, server ${server}, entry ${entry.index}: ${wrong}`,

@@ -2,7 +2,7 @@ import { Outcome } from '../load/request-log.ts';
 import type { DrillBounds } from '../plan/bounds.ts';
 import { mayDiverge, SWARM } from '../plan/draw.ts';
 import type { RunPlan } from '../plan/plan.ts';
-import { DIVERGED, OLDER_REFUSED } from '../run/rare-paths.ts';
+import { DIVERGED, OLDER_REFUSED, UNDETECTABLE_LOSS } from '../run/rare-paths.ts';
 import type { RunRecord } from '../run/record.ts';
 import { sum } from '../sum.ts';
 import { cityChecks } from './cities.ts';
@@ -54,12 +54,14 @@ export function checksOfBounds(
  * safety held.
  */
 export function checksOfAnyRun(record: RunRecord, metrics: RunMetrics): VerdictRow[] {
-  const isLossAlerted = record.coverage[DIVERGED] === 1 && mayDiverge(record.plan);
+  const isLossExcused =
+    mayDiverge(record.plan) &&
+    [DIVERGED, UNDETECTABLE_LOSS].some((path) => record.coverage[path] === 1);
   return [
     offered(record, metrics),
     faultsTookEffect(record),
     ...(record.plan.bounds?.rtoMs === undefined ? [] : [interrupted(metrics)]),
-    ...(isLossAlerted ? [] : [nothingLost(record, metrics), balanced(record)]),
+    ...(isLossExcused ? [] : [nothingLost(record, metrics), balanced(record)]),
     ...checkerChecks(record),
   ];
 }

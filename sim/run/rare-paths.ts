@@ -1,5 +1,6 @@
 export const OLDER_REFUSED = 'older release refused';
 export const DIVERGED = 'histories diverged, with an alert';
+export const UNDETECTABLE_LOSS = 'commit lost that no peer knew';
 export const ENDED_OVER_UNITS = 'pending ended over units';
 
 /**
@@ -25,6 +26,7 @@ export const RARE_PATHS = [
   OLDER_REFUSED,
   ENDED_OVER_UNITS,
   DIVERGED,
+  UNDETECTABLE_LOSS,
 ] as const;
 export type RarePath = (typeof RARE_PATHS)[number];
 

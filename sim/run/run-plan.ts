@@ -31,7 +31,7 @@ import { World } from '../world/world.ts';
 import { BooksCoverage } from './books-coverage.ts';
 import { applyLayout, runUntilPlaced } from './cluster-setup.ts';
 import { skipIdle } from './idle.ts';
-import { DIVERGED, ENDED_OVER_UNITS } from './rare-paths.ts';
+import { DIVERGED, ENDED_OVER_UNITS, UNDETECTABLE_LOSS } from './rare-paths.ts';
 import type { RunRecord } from './record.ts';
 import { RunRecorder } from './recorder.ts';
 import { booksSettings, ledgerOptions, serverSettings } from './settings.ts';
@@ -206,13 +206,13 @@ class Run {
   }
 
   /**
-   * Lets the cluster recover. Returns false if the checks can't follow, because a server threw or
-   * the histories have diverged.
+   * Lets the cluster recover. Returns false if the checks can't follow, because a server threw, or
+   * a rollback has lost committed entries.
    */
   settle(): boolean {
     if (mayDiverge(this.#plan)) {
       if (!this.#simulate(() => this.#world.scheduler.runMs(DIVERGED_MS))) return false;
-      if (this.#hasDiverged) return false;
+      if (this.#hasDiverged || this.#watch.rollbacks.isLossUndetectable) return false;
     }
     return this.#simulate(() => {
       this.#endPromotion();
@@ -294,6 +294,7 @@ class Run {
         ...this.#booksCoverage.counts,
         [ENDED_OVER_UNITS]: countResolvingChains(this.#load),
         [DIVERGED]: Number(this.#hasDiverged),
+        [UNDETECTABLE_LOSS]: Number(!this.#hasDiverged && this.#watch.rollbacks.isLossUndetectable),
         ...this.#cities?.coverage,
         ...this.#faults.archiving.coverage(this.#load.requests),
       },
