@@ -73,6 +73,7 @@ type Core = Pick<
   | 'isCutOff'
   | 'health'
   | 'history'
+  | 'time'
   | 'version'
 >;
 
@@ -142,6 +143,7 @@ export class Audit {
       log,
       () => this.#progressed(),
       (finding, generation) => this.#repairs.foundByThread(finding, generation),
+      () => core.time.reachedMs,
     );
     this.#repairs = new Repairs(core, this.thread, (unit) => this.#keeping(unit).length > 0);
     this.#calls = calls;

@@ -1,8 +1,11 @@
+import { join } from 'node:path';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { dateIn } from '../../bank/basics/dates.ts';
 import { closeEndedDays, formatDay, Institution } from '../../bank/index.ts';
 import { id, pending, post } from '../../client/index.ts';
+import { parseNote } from '../../ledger/audit/note.ts';
 import { DAY_MS, HOUR_MS } from '../../proto/time.ts';
+import { AuditStore, storeFile } from '../../server/audit/log/store.ts';
 import { newBank, TERMS } from '../bank-setup.ts';
 import { connect, startCluster } from './support/cluster.ts';
 import { run } from './support/command.ts';
@@ -16,6 +19,23 @@ function withClockAhead(days: number, start: () => void): void {
   vi.stubEnv('NODE_OPTIONS', `--import=data:text/javascript,${encodeURIComponent(code)}`);
   start();
   vi.unstubAllEnvs();
+}
+
+/** Returns the times, in ms, of the cosignatures on a server's newest checkpoint of unit 1. */
+function cosignedMs(folder: string, policy: string): number[] {
+  const firstKey = policy
+    .split('\n')
+    .filter((line) => line.startsWith('log '))[1]!
+    .slice(4);
+  const store = AuditStore.openToRead(storeFile(join(folder, 'data'), 1), firstKey);
+  try {
+    const note = store.newestCheckpoint()?.note;
+    return (note === undefined ? [] : parseNote(note).signatures)
+      .filter(({ signature }) => signature.length === 72)
+      .map(({ signature }) => 1_000 * Number(Buffer.from(signature).readBigUInt64BE()));
+  } finally {
+    store.close();
+  }
 }
 
 test('a server that starts 40 days ahead, beside one other, closes no day and expires no hold', async () => {
@@ -53,6 +73,20 @@ test('a server that starts 40 days ahead, beside one other, closes no day and ex
   expect(await closeEndedDays([institution])).toEqual({ closed: [], refusals: new Map() });
   expect(await institution.today()).toBe(today);
   expect((await ofFast.transfer(post(hold, { id: id() }))).ok).toBe(true);
+
+  const policy = await run(onTestFinished, ['audit', 'policy', '--servers', fast.address]);
+  const signedMs = () => cosignedMs(fast.folder, policy.stdout);
+  const sinceMs = Number(timestamp / 1_000_000_000n + 1n) * 1_000;
+  await expect
+    .poll(
+      async () => {
+        await ofFast.transfer({ id: id(), ...payment });
+        return Math.max(...signedMs());
+      },
+      { timeout: 60_000, interval: 500 },
+    )
+    .toBeGreaterThanOrEqual(sinceMs);
+  expect(Math.max(...signedMs())).toBeLessThan(Date.now() + HOUR_MS);
 
   const status = async () =>
     (await run(onTestFinished, ['status', '--servers', fast.address])).stdout;

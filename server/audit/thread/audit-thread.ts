@@ -35,8 +35,16 @@ export class AuditThread {
   #progress: readonly LogProgress[] = [];
   readonly #onProgress: () => void;
   readonly #onFound: OnFound;
+  readonly #clusterMs: () => number;
 
-  constructor(task: AuditTask, log: LogLine, onProgress: () => void, onFound: OnFound) {
+  constructor(
+    task: AuditTask,
+    log: LogLine,
+    onProgress: () => void,
+    onFound: OnFound,
+    clusterMs: () => number,
+  ) {
+    this.#clusterMs = clusterMs;
     this.#onFound = onFound;
     this.#onProgress = onProgress;
     this.#worker = new Worker(AUDIT_WORKER, {
@@ -78,7 +86,8 @@ export class AuditThread {
     input: Parameters<AuditRpc[Name]>[0],
   ): Promise<ReturnType<AuditRpc[Name]>> {
     if (this.#death !== null) throw this.#death;
-    const result = this.#pending.add((id) => this.#post({ kind: 'request', id, name, input }));
+    const request = { name, input, clusterMs: this.#clusterMs() };
+    const result = this.#pending.add((id) => this.#post({ kind: 'request', id, ...request }));
     return (await result) as ReturnType<AuditRpc[Name]>;
   }
 

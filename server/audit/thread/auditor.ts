@@ -26,6 +26,8 @@ export interface AuditorDeps {
    */
   readonly found: (finding: CorruptionReport, generation: number) => void;
   readonly nowMs: () => number;
+  /** The time for signatures, in ms since 1970. It is a majority's, as a signature can't be revoked. */
+  readonly signingMs: () => number;
   readonly isCrowded: () => boolean;
   readonly log: (level: 'info' | 'warn' | 'error', text: string) => void;
 }
@@ -81,7 +83,7 @@ export class Auditor {
   /** Throws `EvenkeelError` if the secret file or the server's cosigning key is invalid. */
   constructor(task: AuditTask, deps: AuditorDeps) {
     const { clusterId, dataDir, units } = task;
-    const { nowMs, log } = deps;
+    const { log } = deps;
     const folder = join(dataDir, 'audit');
     mkdirSync(folder, { recursive: true });
     const onRepair = (file: string): void => {
@@ -104,7 +106,7 @@ export class Auditor {
       signedSizes,
       openLog,
       outvoted: (number) => this.outvoted(number),
-      nowMs,
+      nowMs: deps.signingMs,
       log,
     });
   }

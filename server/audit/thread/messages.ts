@@ -99,6 +99,8 @@ export interface AuditRequest {
   readonly id: number;
   readonly name: keyof AuditRpc;
   readonly input: unknown;
+  /** The cluster's time when the request was sent, in ms since 1970. */
+  readonly clusterMs: number;
 }
 
 export type ToAudit =
