@@ -143,7 +143,12 @@ export class Audit {
       log,
       () => this.#progressed(),
       (finding, generation) => this.#repairs.foundByThread(finding, generation),
-      () => core.time.reachedMs,
+      // While no majority is heard, the newest timestamp is the latest time that one has reached.
+      () =>
+        Math.max(
+          core.time.reachedMs,
+          ...core.units.map(({ machine }) => Number(machine.lastTimestamp / 1_000_000n)),
+        ),
     );
     this.#repairs = new Repairs(core, this.thread, (unit) => this.#keeping(unit).length > 0);
     this.#calls = calls;

@@ -103,7 +103,7 @@ class Server {
       openBooks: (file) => blamingBooks(file, booksAt(file)),
       found: (finding) => this.findings.push(finding),
       nowMs: () => (this.nowMs += this.tickMs),
-      signingMs: () => this.nowMs,
+      clusterTimeMs: () => this.nowMs,
       isCrowded: () => false,
       log: () => {},
     });

@@ -35,16 +35,16 @@ export class AuditThread {
   #progress: readonly LogProgress[] = [];
   readonly #onProgress: () => void;
   readonly #onFound: OnFound;
-  readonly #clusterMs: () => number;
+  readonly #clusterTimeMs: () => number;
 
   constructor(
     task: AuditTask,
     log: LogLine,
     onProgress: () => void,
     onFound: OnFound,
-    clusterMs: () => number,
+    clusterTimeMs: () => number,
   ) {
-    this.#clusterMs = clusterMs;
+    this.#clusterTimeMs = clusterTimeMs;
     this.#onFound = onFound;
     this.#onProgress = onProgress;
     this.#worker = new Worker(AUDIT_WORKER, {
@@ -86,7 +86,7 @@ export class AuditThread {
     input: Parameters<AuditRpc[Name]>[0],
   ): Promise<ReturnType<AuditRpc[Name]>> {
     if (this.#death !== null) throw this.#death;
-    const request = { name, input, clusterMs: this.#clusterMs() };
+    const request = { name, input, clusterTimeMs: this.#clusterTimeMs() };
     const result = this.#pending.add((id) => this.#post({ kind: 'request', id, ...request }));
     return (await result) as ReturnType<AuditRpc[Name]>;
   }

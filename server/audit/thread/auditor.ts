@@ -27,7 +27,7 @@ export interface AuditorDeps {
   readonly found: (finding: CorruptionReport, generation: number) => void;
   readonly nowMs: () => number;
   /** The time for signatures, in ms since 1970. It is a majority's, as a signature can't be revoked. */
-  readonly signingMs: () => number;
+  readonly clusterTimeMs: () => number;
   readonly isCrowded: () => boolean;
   readonly log: (level: 'info' | 'warn' | 'error', text: string) => void;
 }
@@ -106,7 +106,7 @@ export class Auditor {
       signedSizes,
       openLog,
       outvoted: (number) => this.outvoted(number),
-      nowMs: deps.signingMs,
+      nowMs: deps.clusterTimeMs,
       log,
     });
   }

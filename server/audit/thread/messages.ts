@@ -100,7 +100,7 @@ export interface AuditRequest {
   readonly name: keyof AuditRpc;
   readonly input: unknown;
   /** The cluster's time when the request was sent, in ms since 1970. */
-  readonly clusterMs: number;
+  readonly clusterTimeMs: number;
 }
 
 export type ToAudit =

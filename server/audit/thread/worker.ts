@@ -18,7 +18,7 @@ const IDLE_MS = 2_000;
 workInBackground();
 
 /** The cluster's time at the last request, in ms since 1970. */
-let clusterMs = 0;
+let clusterTimeMs = 0;
 
 const cpu = new Cpu();
 const task = workerData as AuditTask;
@@ -26,7 +26,7 @@ const auditor = new Auditor(task, {
   openBooks: (file) => blamingBooks(file, new AuditReader(file)),
   found: (finding, generation) => post({ kind: 'found', finding, generation }),
   nowMs: () => Date.now(),
-  signingMs: () => clusterMs,
+  clusterTimeMs: () => clusterTimeMs,
   isCrowded: () => cpu.isContended(performance.now()),
   log: (level, text) => post({ kind: 'log', level, text }),
 });
@@ -66,7 +66,7 @@ port.on('message', (message: ToAudit) => {
     auditor.notify(message.units);
     workOn();
   } else if (message.kind === 'request') {
-    clusterMs = message.clusterMs;
+    clusterTimeMs = message.clusterTimeMs;
     void handle(message);
   } else {
     auditor.close();
