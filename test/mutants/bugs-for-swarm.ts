@@ -237,7 +237,7 @@ export const SWARM_BUGS = allOf<SwarmBug>({
     {
       name: 'exists-before-the-money',
       fault: 'A member that is resent alone gets `exists` while the first unit has its chain open.',
-      in: 'mayBeEarly',
+      in: 'mayBePremature',
       find: 'isFlagged ||',
       replace: '',
       resends: true,

@@ -20,7 +20,7 @@ import { WaitingRead } from './waiting-read.ts';
  * Either the unit's leader has flagged it, or it comes from a further unit, whose flags are not
  * passed back.
  */
-export function mayBeEarly(results: Uint32Array, at: number): boolean {
+export function mayBePremature(results: Uint32Array, at: number): boolean {
   if (citedIdWordOf(results[at + ResultWord.status]!) === NOT_CITED) return false;
   const isFlagged = (results[at + ResultWord.flags]! & ResultFlag.premature) !== 0;
   return isFlagged || results[at + ResultWord.unit] !== 0;

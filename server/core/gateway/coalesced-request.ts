@@ -6,7 +6,7 @@ import { InternalStatus, needsRetry, TransferStatus } from '../../../ledger/stat
 import { copyWords, NO_WORDS } from '../../../ledger/words.ts';
 import { ReplyOutcome, RequestKind } from '../peers/messages.ts';
 import type { EarlyResults, GatewayDone, RequestHandle } from './api.ts';
-import { mayBeEarly } from './booked-everywhere.ts';
+import { mayBePremature } from './booked-everywhere.ts';
 import type { GatewayContext } from './context.ts';
 import { diskFull, EventRequest } from './event-request.ts';
 import { pickTransfers } from './noted-records.ts';
@@ -78,7 +78,7 @@ export class CoalescedRequest implements RequestHandle {
       const isRepeatedNote =
         status === TransferStatus.exists && isNoted(this.#records, event * RECORD_WORDS);
       if (status === InternalStatus.crossing_opened) awaited.push(event);
-      else if (needsRetry(status) || isRepeatedNote || mayBeEarly(results, at))
+      else if (needsRetry(status) || isRepeatedNote || mayBePremature(results, at))
         undecided.push(event);
       else {
         copyWords(results, at, this.#results, at, RESULT_WORDS);

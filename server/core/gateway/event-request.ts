@@ -20,7 +20,7 @@ import { UNDECIDED_MS_MAX } from '../limits.ts';
 import { ReplyOutcome } from '../peers/messages.ts';
 import { AccountCompletion } from './account-completion.ts';
 import type { GatewayDone, RequestHandle } from './api.ts';
-import { awaitBookedEverywhere, type Citation, mayBeEarly } from './booked-everywhere.ts';
+import { awaitBookedEverywhere, type Citation, mayBePremature } from './booked-everywhere.ts';
 import type { GatewayContext } from './context.ts';
 import { fillAccounts } from './fill-accounts.ts';
 import { findHomes } from './find-homes.ts';
@@ -427,7 +427,7 @@ export class EventRequest implements RequestHandle {
   #awaitCited(): void {
     const cited: Citation[] = [];
     for (let event = 0, at = 0; event < this.#count; event += 1, at += this.#stride) {
-      if (!mayBeEarly(this.#results, at)) continue;
+      if (!mayBePremature(this.#results, at)) continue;
       const id = event * RECORD_WORDS + citedIdWordOf(this.#results[at + ResultWord.status]!);
       if (this.#isCoalesced) this.#results[at + ResultWord.status] = 0;
       else
