@@ -146,7 +146,7 @@ export class SafetyWatch implements WorldWatcher {
    */
   started(host: Host): void {
     const { id, disk, server, isRestored } = host;
-    if (isRestored && this.#world !== null) this.rollbacks.restored(this.#world, host);
+    if (isRestored && this.#world !== null) this.rollbacks.restored(this.#world, host, this.logs);
     const { lies, lostWrites, damagedReads } = disk.counts;
     // A disk that fakes syncs, misplaces writes or corrupts data breaks promises through no fault
     // of the server.
@@ -194,7 +194,7 @@ export class SafetyWatch implements WorldWatcher {
     this.entriesSeen += 1;
     const wrong = log.add(entry, results, nowUs);
     if (wrong !== null) {
-      this.rollbacks.changed(unit, entry.index);
+      this.rollbacks.recordConflict(unit, entry.index);
       addProblem(
         this.wrongEntries,
         `unit ${unit}, server ${server}, entry ${entry.index}: ${wrong}`,
