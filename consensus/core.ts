@@ -62,8 +62,8 @@ export interface LogRecovery extends LogLoss {
    * the loss, but leaders of later terms don't.
    */
   readonly startTerm: number;
-  /** The tick at which the recovery began. */
-  readonly startTick: number;
+  /** The tick from which the wait for an unconfirmed log tail counts. */
+  startTick: number;
   /** A random id for this recovery, so that replies to an earlier one are ignored. */
   readonly context: number;
   /** The term of the leader that has set the recovery goal `index`, or 0 until one has. */

@@ -285,6 +285,15 @@ export class Raft {
     if (!this.hearsLeader) suspectLoss(this.#core, peerEnd);
   }
 
+  /**
+   * Begins the wait for an unconfirmed log tail again. Call it when the host starts to pass messages,
+   * because no peer could have supplied those entries before.
+   */
+  restartTailWait(): void {
+    const { recovery, ticks } = this.#core;
+    if (recovery !== null) recovery.startTick = ticks;
+  }
+
   /** Starts a pre-vote, as if the election timeout had elapsed. A leader ignores the call. */
   campaign(): void {
     preCampaign(this.#core);

@@ -200,6 +200,17 @@ describe('a replica that learns of entries which it may have forgotten', () => {
     expect([cluster.log(2).includes('1:a'), cluster.status(2).recovery]).toEqual([true, null]);
   });
 
+  it('counts the wait from when it can first hear its peers', () => {
+    const { cluster, position } = withLoneEntry();
+    cluster.node(2).raft.suspectLoss(position);
+    cluster.isolate(2);
+    cluster.tick(500);
+    cluster.node(2).raft.restartTailWait();
+    cluster.heal();
+    cluster.tick(40);
+    expect(cluster.leader()).toBe(0);
+  });
+
   it('does not wait for ever, however often it is told', () => {
     const { cluster, position } = withLoneEntry();
     for (let i = 0; i < 500 && cluster.leader() === 0; i += 1) {

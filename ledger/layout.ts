@@ -182,6 +182,8 @@ export const RuleVersion = {
    * ledger rule changes.
    */
   backupErasure: 26,
+  /** From this version, a handshake may describe the logs of all units. No ledger rule changes. */
+  largeHandshakes: 27,
   /** The newest version that this release can apply. */
   last: 27,
 } as const;

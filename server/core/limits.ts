@@ -652,8 +652,8 @@ export const INCARNATIONS_MAX = 48;
 /** Number of a third server's latest starts that a server passes on to its peers. */
 export const SIGHTED_EPOCHS_MAX = 8;
 /**
- * Maximum number of Raft groups whose histories two servers compare in a handshake: the registry,
- * and the shared units with the newest transfers. More would not fit the handshake's 16 KiB.
+ * Maximum number of Raft groups whose histories two servers compare while a peer may run release
+ * 0.5.0: the registry, and the units with the newest transfers. More would not fit its 16 KiB.
  */
 export const LOG_TIPS_MAX = 32;
 

@@ -241,6 +241,11 @@ describe('a rollback that no running peer could detect', () => {
   });
 });
 
+it('a handshake describes the logs of all units', () => {
+  const { world } = startedWorld(19, 40);
+  expect(world.host(1).server!.history.summary(0).tips).toHaveLength(41);
+});
+
 describe('a clone', () => {
   it('is refused, also after starts without a network, and the original goes on', () => {
     const { world, runMs, refused, snapshotOf } = busyCluster(8);

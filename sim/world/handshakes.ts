@@ -21,9 +21,9 @@ interface LastHandshake {
 export function shakeHands(caller: Host, callee: Host, hasOtherProcess = false): HistoryVerdict {
   const dialling = caller.server!;
   const answering = callee.server!;
-  const summary = dialling.history.summary(callee.id, dialling.logEnd);
+  const summary = dialling.history.summary(dialling.logEnd);
   const findings = answering.history.checkCaller(caller.id, summary, hasOtherProcess);
-  return dialling.history.checkCallee(callee.id, answering.history.summary(caller.id, 0), findings);
+  return dialling.history.checkCallee(callee.id, answering.history.summary(0), findings);
 }
 
 /**

@@ -1,4 +1,3 @@
-import { votersOf } from '../../../consensus/membership.ts';
 import type { Append, ServerId } from '../../../consensus/types.ts';
 import { INCARNATIONS_MAX, LOG_TIPS_MAX, SIGHTED_EPOCHS_MAX } from '../limits.ts';
 import type { Log } from '../log/log.ts';
@@ -79,6 +78,8 @@ export interface HistoryGuardOptions {
   readonly peers: () => readonly ServerId[];
   /** Whether the peer has answered a heartbeat lately. */
   readonly isInTouch: (peer: ServerId) => boolean;
+  /** Whether all servers accept a handshake that is large enough for the tips of all units. */
+  readonly allowsAllTips: () => boolean;
 }
 
 /**
@@ -137,20 +138,18 @@ export class HistoryGuard {
   }
 
   /**
-   * Returns this server's summary for a peer. `logEnd` must be 0 if heartbeats could overtake the summary, because
+   * Returns this server's summary. `logEnd` must be 0 if heartbeats could overtake the summary, because
    * it would then look like a rollback.
    */
-  summary(peer: ServerId, logEnd: number): HistorySummary {
+  summary(logEnd: number): HistorySummary {
     const { epoch, replicas, peers, isInTouch } = this.#options;
     const [registry, ...units] = replicas.groups.map(({ unit }) => this.#replica(unit)!);
     const lastRowOf = ({ unit }: ComparedReplica): bigint => unit!.machine.lastRowTimestamp;
-    const isShared = ({ group }: ComparedReplica): number =>
-      Number(votersOf(group.raft.membership).includes(peer));
-    units.sort((a, b) => isShared(b) - isShared(a) || Number(lastRowOf(b) - lastRowOf(a)));
+    units.sort((a, b) => Number(lastRowOf(b) - lastRowOf(a)));
     // A process that resumes from a pause still believes in its leader, but is in touch with nobody.
     const isCurrent = peers().some(isInTouch) && !this.isQuarantined;
     const tips = (registry === undefined ? [] : [registry, ...units])
-      .slice(0, LOG_TIPS_MAX)
+      .slice(0, this.#options.allowsAllTips() ? undefined : LOG_TIPS_MAX)
       .map(tipOf)
       .map((tip) => ({ ...tip, hearsLeader: tip.hearsLeader && isCurrent }));
     const sightings = peers().flatMap((server) => {
@@ -168,8 +167,8 @@ export class HistoryGuard {
    * process with the peer's id is connected.
    */
   checkCaller(peer: ServerId, summary: HistorySummary, hasOtherProcess: boolean): HistoryFindings {
-    const isOtherHeard = this.#histories.get(peer)?.epoch !== summary.epoch;
-    const isDuplicate = hasOtherProcess && isOtherHeard && this.#options.isInTouch(peer);
+    const isAnotherProcessKnown = this.#histories.get(peer)?.epoch !== summary.epoch;
+    const isDuplicate = hasOtherProcess && isAnotherProcessKnown && this.#options.isInTouch(peer);
     const findings = { ...this.#examine(peer, summary), isDuplicate };
     if (isAcceptable(findings)) this.#summaries.set(peer, summary);
     return findings;
@@ -198,31 +197,31 @@ export class HistoryGuard {
     if (theirs.isRolledBack) return 'selfRolledBack';
     if (theirs.isDuplicate) return 'duplicate';
     if (own.isRolledBack) return 'peerRolledBack';
-    this.#deferTo(peer, summary.tips);
+    this.#withholdVotesBelow(peer, summary.tips);
     this.#sightings.set(peer, summary.sightings);
     return 'accepted';
   }
 
   /**
-   * Keeps this server from electing a leader that lacks the peer's entries, because nobody can tell
-   * a rollback to an instant after a voter's last heartbeat. Uncommitted entries count only at the
+   * Keeps this server from electing a leader that lacks the peer's entries, because a snapshot
+   * taken after a voter's last heartbeat can't be detected. Uncommitted entries count only at the
    * first contact, since waiting for them can delay a failover.
    */
-  #deferTo(peer: ServerId, tips: readonly LogTip[]): void {
+  #withholdVotesBelow(peer: ServerId, tips: readonly LogTip[]): void {
     const isFirstContact = !this.#sightings.has(peer);
     for (const { unit, end, commit } of tips)
       this.#options.replicas.group(unit)?.raft.suspectLoss(isFirstContact ? end : commit);
   }
 
   /**
-   * Goes into quarantine, and returns false, if a leader's append contradicts entries that this
+   * Goes into quarantine, and returns true, if a leader's append contradicts entries that this
    * replica knows to be committed. Raft would skip those entries without comparing them.
    */
-  acceptsAppend(group: RaftGroup, append: Append): boolean {
-    if (!overwritesCommit(group, this.#options.log.unit(group.unit), append)) return true;
+  quarantineIfConflicting(group: RaftGroup, append: Append): boolean {
+    if (!overwritesCommit(group, this.#options.log.unit(group.unit), append)) return false;
     this.#diverged.set(append.from, group.unit);
     this.#quarantine(group.unit);
-    return false;
+    return true;
   }
 
   #quarantine(unit: number): void {
@@ -263,7 +262,8 @@ export class HistoryGuard {
       })?.unit ?? null;
     const tailConflictUnit = firstUnit(contradictsTail);
     const conflictUnit =
-      firstUnit(contradictsCommit) ?? (this.#hasTrustedRollback(summary) ? tailConflictUnit : null);
+      firstUnit(contradictsCommit) ??
+      (this.#hasWorkedWithRolledBackPeer(summary) ? tailConflictUnit : null);
     const isOlder = seen !== undefined && isRolledBack(summary, seen);
     return {
       isRolledBack: isOlder || this.#isSightedLater(peer, summary),
@@ -278,7 +278,7 @@ export class HistoryGuard {
   }
 
   /** Whether this server has worked with a member that the peer's sightings show to be rolled back. */
-  #hasTrustedRollback({ sightings }: HistorySummary): boolean {
+  #hasWorkedWithRolledBackPeer({ sightings }: HistorySummary): boolean {
     const peers = this.#options.peers();
     return sightings.some((one) => {
       const trusted = peers.includes(one.server) ? this.#histories.get(one.server) : undefined;

@@ -63,6 +63,7 @@ export function overwritesCommit(group: RaftGroup, log: UnitLog, append: Append)
   const term = entries[index - prevIndex - 1]?.term ?? prevTerm;
   const oldest = log.firstIndex() - 1;
   if (index === 0 || group.isInstalling) return false;
+  // A compacted entry can't have a later term than the oldest one that is kept.
   return index >= oldest ? term !== log.term(index) : term > log.term(oldest);
 }
 
@@ -83,8 +84,8 @@ function breaksLogMatching(log: UnitLog, { index, term, checksum }: ChecksummedP
  */
 export function contradictsTail(replica: ComparedReplica, tip: LogTip): boolean {
   const { group, log } = replica;
-  const hasGoneOn = group.raft.hearsLeader && tip.end.index < log.firstIndex() - 1;
-  return differsAt(replica, tip, tip.end) ?? hasGoneOn;
+  const isCompactedPastTip = group.raft.hearsLeader && tip.end.index < log.firstIndex() - 1;
+  return differsAt(replica, tip, tip.end) ?? isCompactedPastTip;
 }
 
 /**

@@ -22,7 +22,7 @@ it('yields the messages that were sent, wherever the chunks end', () => {
 
 it.each([
   [[1, 0, 0, 0, 1], 'a message is compressed'],
-  [[0, 0, 1, 0, 0], 'a message of 65536 bytes: at most 16384'],
+  [[0, 0, 2, 0, 0], 'a message of 131072 bytes: at most 98304'],
 ])('refuses the prefix %j before the message comes', (prefix, problem) => {
   expect(new MessageReader().push(Buffer.from(prefix), () => {})).toBe(problem);
 });
@@ -46,11 +46,11 @@ it('restores a compressed message, which is never longer than the original', () 
 });
 
 it.each([
-  ['unpacks to a byte too many', compressed(prefixed(new Uint8Array(16_385)))],
+  ['unpacks to a byte too many', compressed(prefixed(new Uint8Array(98_305)))],
   ['claims 4 GiB', Uint8Array.of(1, 0, 0, 0, 5, 255, 255, 255, 255, 0)],
   ['holds more than it claims', Uint8Array.of(1, 0, 0, 0, 7, 1, 0, 0, 0, 0x20, 7, 7)],
   ['holds less than it claims', Uint8Array.of(1, 0, 0, 0, 7, 3, 0, 0, 0, 0x20, 7, 7)],
   ['has no length', Uint8Array.of(1, 0, 0, 0, 1, 0)],
 ])('refuses a compressed message that %s', (_, bytes) => {
-  expect(readCompressed(bytes)).toBe('a message is not an lz4 block of at most 16384 bytes');
+  expect(readCompressed(bytes)).toBe('a message is not an lz4 block of at most 98304 bytes');
 });

@@ -8,10 +8,10 @@ import type { ServerHistory } from '../../core/history/incarnations.ts';
 import type { LogLine } from '../../core/log-line.ts';
 import { writeAtomicText } from '../../system/files/atomic-file.ts';
 import {
-  divergedUnitOf,
   endReadmission,
   isReadmitted,
-  markDiverged,
+  markQuarantined,
+  quarantinedUnitOf,
 } from '../../system/files/refused-folder.ts';
 import { readPeerRecords, withChecksum } from './peer-records.ts';
 
@@ -47,7 +47,7 @@ export class HistoryFile implements HistoryStore {
   constructor(folder: string, log: LogLine) {
     this.#folder = folder;
     this.isReadmitted = isReadmitted(folder);
-    this.quarantinedUnit = divergedUnitOf(folder);
+    this.quarantinedUnit = quarantinedUnitOf(folder);
     const path = join(folder, existsSync(join(folder, FILE)) ? FILE : POSITIONS_FILE);
     const records = readPeerRecords(path, z.union([SERVER_HISTORY, POSITION]), log);
     this.stored = new Map(
@@ -68,7 +68,7 @@ export class HistoryFile implements HistoryStore {
   }
 
   saveQuarantine(unit: number): void {
-    markDiverged(this.#folder, unit);
+    markQuarantined(this.#folder, unit);
   }
 
   /**

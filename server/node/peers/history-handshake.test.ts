@@ -41,6 +41,7 @@ function serverThatSaw(self: number, seen: ServerHistory | null, startPosition =
     },
     peers: () => [3 - self],
     isInTouch: () => true,
+    allowsAllTips: () => true,
   });
   const refusedBy: number[] = [];
   const handshake = new HistoryHandshake({
@@ -63,7 +64,7 @@ it.each([
   (_, startPosition, hasOther, refusers, waits) => {
     const callee = serverThatSaw(1, SEEN).handshake;
     const { handshake: caller, refusedBy } = serverThatSaw(2, null, startPosition);
-    const answer = callee.answer({ ...HELLO, history: caller.summary(1, 'control') }, hasOther);
+    const answer = callee.answer({ ...HELLO, history: caller.summary('control') }, hasOther);
     const isAccepted = refusers.length === 0 && !waits;
     expect(answer).toMatchObject({ isAccepted });
     const refusal = caller.refusalOf({ serverId: 1, epoch: 1, protocolVersion: 6, ...answer });
@@ -90,7 +91,10 @@ it('heartbeats that have overtaken the hello of a bulk stream are no sign of a r
   expect(handshake.answer(hello, false)).toMatchObject({ isAccepted: true });
 });
 
-it('the largest history fits into a hello that release 0.5.0 accepts', () => {
+it.each([
+  ['release 0.5.0', LOG_TIPS_MAX, 16 << 10],
+  ['this release', 257, HELLO_BYTES_MAX],
+])('the largest history fits into a hello that %s accepts', (_, tips, bytesMax) => {
   const position = { index: 10 ** 13, term: 10 ** 7, checksum: 2 ** 32 - 1 };
   const tip: LogTip = {
     unit: 256,
@@ -108,12 +112,12 @@ it('the largest history fits into a hello that release 0.5.0 accepts', () => {
   const history = JSON.stringify({
     ...SEEN,
     incarnations: Array(INCARNATIONS_MAX).fill(incarnation),
-    tips: Array(LOG_TIPS_MAX).fill(tip),
+    tips: Array(tips).fill(tip),
     sightings: Array(SERVERS_MAX).fill({
       server: 9_999,
       epochs: Array(SIGHTED_EPOCHS_MAX).fill(incarnation.epoch),
       logEnd: incarnation.startPosition,
     }),
   });
-  expect(encodeHello({ ...HELLO, history }).length).toBeLessThan(HELLO_BYTES_MAX);
+  expect(encodeHello({ ...HELLO, history }).length).toBeLessThan(bytesMax);
 });

@@ -70,10 +70,10 @@ export class HistoryHandshake {
     return performance.now() < this.#duplicateUntilMs;
   }
 
-  /** Returns the field `history` of this server's hello to a peer. */
-  summary(peer: ServerId, lane: Lane): string {
+  /** Returns the field `history` of this server's hello. */
+  summary(lane: Lane): string {
     const { history, logEnd } = this.#options.core();
-    return JSON.stringify(history.summary(peer, logEndFor(lane, logEnd)));
+    return JSON.stringify(history.summary(logEndFor(lane, logEnd)));
   }
 
   /** `hasOtherProcess` says whether another process of that peer still has a stream open. */
@@ -89,7 +89,7 @@ export class HistoryHandshake {
     const isAccepted = isAcceptable(findings);
     if (summary !== null || isAccepted)
       return {
-        history: JSON.stringify({ summary: core.history.summary(peer, 0), findings }),
+        history: JSON.stringify({ summary: core.history.summary(0), findings }),
         isAccepted,
       };
     if (findings.divergedUnit !== null)

@@ -15,7 +15,7 @@ export const FRAME_BYTES_MAX = 4 << 20;
  */
 export const GRPC_MESSAGE_BYTES_MAX = FRAME_BYTES_MAX + (64 << 10);
 /** Maximum size of a message that a peer stream accepts before its handshake has succeeded. */
-export const HELLO_BYTES_MAX = 16 << 10;
+export const HELLO_BYTES_MAX = 96 << 10;
 
 /**
  * Maximum connections to the peer port that carry no accepted stream. One more closes the oldest.

@@ -271,7 +271,7 @@ export class PeerLinks {
             serverId: options.self,
             lane,
             logEnd: options.logEnd(),
-            history: options.history?.summary(id, lane),
+            history: options.history?.summary(lane),
           }),
         refusalOf: (welcome) =>
           this.#versions.refusalOf(welcome) ?? options.history?.refusalOf(welcome) ?? null,

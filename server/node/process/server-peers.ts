@@ -110,7 +110,10 @@ export class ServerPeers {
    * because it could otherwise vote with one before another reveals that it was rolled back.
    */
   #takesPart(): boolean {
-    this.#isAdmitted ||= this.links.hasTriedAll && !this.#history.isDuplicate;
+    if (!this.#isAdmitted && this.links.hasTriedAll && !this.#history.isDuplicate) {
+      this.#isAdmitted = true;
+      this.#options.core().admitted();
+    }
     return this.#isAdmitted && !this.#options.core().history.isQuarantined;
   }
 

@@ -20,12 +20,12 @@ export function markRefused(folder: string, self: number, by: number): EvenkeelE
   return error;
 }
 
-export function markDiverged(folder: string, unit: number): void {
+export function markQuarantined(folder: string, unit: number): void {
   writeMark(folder, DIVERGED, `${unit}`);
 }
 
-/** Returns the unit that `markDiverged` has named, or null if the folder has no such mark. */
-export function divergedUnitOf(folder: string): number | null {
+/** Returns the unit that `markQuarantined` has named, or null if the folder has no such mark. */
+export function quarantinedUnitOf(folder: string): number | null {
   const path = join(folder, DIVERGED);
   return existsSync(path) ? Number.parseInt(readFileSync(path, 'utf8'), 10) || 0 : null;
 }
