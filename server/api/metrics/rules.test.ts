@@ -225,6 +225,20 @@ const SCENES: Readonly<Record<string, readonly Scene[]>> = {
       sounds: [],
     },
   ],
+  EvenkeelBooksDiffer: [
+    {
+      what: 'a replica with other books',
+      series: { [`evenkeel_unit_books_differ{${a},unit="1"}`]: '1' },
+      sounds: [
+        [{ ...AT_A, ...UNIT, ...PAGE }, 'The replica of unit 1 on a differs from its leader'],
+      ],
+    },
+    {
+      what: 'equal books',
+      series: { [`evenkeel_unit_books_differ{${a},unit="1"}`]: '0' },
+      sounds: [],
+    },
+  ],
   EvenkeelHistoryDiverged: [
     {
       what: 'a peer with another history',
@@ -239,20 +253,6 @@ const SCENES: Readonly<Record<string, readonly Scene[]>> = {
     {
       what: 'one history',
       series: { [`evenkeel_history_diverged{${a},peer="2"}`]: '0' },
-      sounds: [],
-    },
-  ],
-  EvenkeelBooksDiffer: [
-    {
-      what: 'a replica with other books',
-      series: { [`evenkeel_unit_books_differ{${a},unit="1"}`]: '1' },
-      sounds: [
-        [{ ...AT_A, ...UNIT, ...PAGE }, 'The replica of unit 1 on a differs from its leader'],
-      ],
-    },
-    {
-      what: 'equal books',
-      series: { [`evenkeel_unit_books_differ{${a},unit="1"}`]: '0' },
       sounds: [],
     },
   ],
