@@ -1,7 +1,6 @@
 import { planCluster, ZONES } from '../../live/cluster/cluster-plan.ts';
 import type { CutSettings } from '../../server/audit/export/cut-settings.ts';
 import { carryToLocal } from '../../tools/backup/restore/settings.ts';
-import { unitFlagsText } from '../../tools/init/unit-flags.ts';
 import { clusterIn, writeCluster } from '../../tools/local/cluster-folder.ts';
 import { switchLine } from '../cluster/client-file.ts';
 import { configLedgers, type RestorePlan, type SourceCluster } from './new-cluster.ts';
@@ -27,7 +26,7 @@ export function planLocal(
       const plans = await planCluster({ dataDir: root, ...counts, zones: 3 });
       return plans.map(({ config }) => ({ config, dataFolder: config.dataDir }));
     },
-    nextSteps: `Run it on this machine, where no rights are in force: evenkeel up --data ${root} ${unitFlagsText(counts)}
+    nextSteps: `Run it on this machine, where no rights are in force: evenkeel up --data ${root}
 Send your commands to it, and to no other cluster: ${switchLine(root)}`,
     json: {},
   };

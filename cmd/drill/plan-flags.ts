@@ -10,7 +10,7 @@ import { PlanError } from '../../sim/plan/error.ts';
 import { parsePlan } from '../../sim/plan/parse.ts';
 import type { RunPlan } from '../../sim/plan/plan.ts';
 import { ZONES } from '../../sim/world/topologies.ts';
-import { impliedUnits, parseUnits, unitFlagsText } from '../../tools/init/unit-flags.ts';
+import { parseUnits, unitFlagsText } from '../../tools/init/unit-flags.ts';
 import { shellWord } from '../../tools/promote/text.ts';
 import { MisuseError } from '../../tools/terminal/exit.ts';
 import { parseDuration, parseWhole } from '../../tools/terminal/parse.ts';
@@ -151,11 +151,8 @@ function specOf(drill: Drill, flags: PlanFlags, custom: UserCluster | null) {
  * Returns how many units a drill's cluster has, and how many of them are spare (nearly empty, kept
  * for growth). The counts in `preset` apply only if neither `--units` nor `--spare-units` is given.
  */
-function unitsOf(preset: UnitCounts, { units, spareUnits }: PlanFlags): UnitCounts {
-  return parseUnits({
-    units: units ?? impliedUnits(spareUnits) ?? `${preset.units}`,
-    spareUnits: spareUnits ?? (units === undefined ? preset.spareUnits?.toString() : undefined),
-  });
+function unitsOf({ units, spareUnits }: UnitCounts, flags: PlanFlags): UnitCounts {
+  return parseUnits(flags, units) ?? { units, ...(spareUnits ? { spareUnits } : {}) };
 }
 
 /** Returns the command line that runs a built-in drill's plan again. */

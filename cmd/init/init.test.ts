@@ -45,6 +45,37 @@ it('writes the three configurations that the manual shows', async () => {
   }
 });
 
+const inZones = (...zones: string[]) =>
+  zones.map((zone, i) => `--server ${zone}=10.0.0.${i + 1}`).join(' ');
+
+it.each([
+  [inZones('a'), 4, 3],
+  [inZones('a', 'a', 'a'), 4, 3],
+  [inZones('a', 'b', 'c'), 4, 3],
+  [inZones('a', 'a', 'b', 'b', 'c'), 4, 3],
+  [inZones('a', 'a', 'b', 'b', 'c', 'c'), 5, 3],
+  [`${inZones('a', 'a', 'b', 'b', 'c', 'c')} --copies 5`, 4, 3],
+  [inZones(...'aaabbbccc'), 6, 3],
+  [`${inZones(...'aaabbbccc')} --spare-units 3`, 4, 3],
+  [`${inZones('a')} --units 4`, 4, undefined],
+  [`${inZones('a')} --spare-units 0`, 4, undefined],
+])('with %s makes %i units, of which %s are spare', async (flags, units, spareUnits) => {
+  await init('new', flags);
+  const made = config('new/a-1');
+  expect([made.units, made.spareUnits]).toEqual([units, spareUnits]);
+});
+
+it('says what the units allow, and advises even ones for more accounts than a machine holds', async () => {
+  const said = () => vi.mocked(console.log).mock.lastCall![0];
+  await init('small', `${inZones('a')} --accounts 1000000`);
+  expect(said()).toContain('1 busy unit and 3 spare ones: can use up to 4 servers in each zone');
+  expect(said()).toContain('needs 5 GiB of memory.\n');
+  await init('large', `${inZones('a')} --accounts 150000000`);
+  expect(said()).toMatch(/needs 216 GiB of memory.* --units 8 or more/);
+  await init('enough', `${inZones('a')} --accounts 150000000 --units 8`);
+  expect(said()).toContain('needs 30 GiB of memory.\n');
+});
+
 it('draws an id and a private secret for each cluster, and never writes over them', async () => {
   await init('one', '--server a=[::1]');
   await init('two', '--server a=[::1]');

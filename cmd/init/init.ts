@@ -17,16 +17,21 @@ import { survivalText } from '../../tools/init/survival.ts';
 import { CONFIG_DIR, DATA_DIR, systemdUnitFor, UNIT_FILE } from '../../tools/init/systemd-unit.ts';
 import { templateIn } from '../../tools/init/template.ts';
 import { tokenFilesOf } from '../../tools/init/tokens.ts';
+import { capacityText, growthText } from '../../tools/init/units-text.ts';
 import { certsFolderOf } from '../../tools/local/certificates.ts';
 import { CLUSTER_FILE } from '../../tools/local/cluster-folder.ts';
 import { MisuseError } from '../../tools/terminal/exit.ts';
-import { addValue } from '../../tools/terminal/parse.ts';
+import { addValue, parseWhole } from '../../tools/terminal/parse.ts';
 import { printOut, table, toJson } from '../../tools/terminal/show.ts';
-import { DEFAULT_UNITS, givenUnits, ONE_UNIT_ADVICE, SPARE_UNITS_HELP } from '../options/units.ts';
+import { withUnits } from '../options/units.ts';
 import { askForLayout, DEFAULT_ADMINISTRATOR } from './prompts.ts';
 import { addAdminOrToken, withServices } from './service-flags.ts';
 
+const ACCOUNTS_MAX = 10 ** 12;
+
 interface Flags extends LayoutFlags {
+  /** The expected number of accounts. */
+  readonly accounts?: number;
   readonly json?: true;
 }
 
@@ -44,13 +49,13 @@ export function register(program: Command): void {
       '--server <place>',
       '[CITY/]ZONE=HOST[:PORT], once for each server; without it, the command asks for them',
       addValue,
-    )
+    );
+  withUnits(command, 'one busy unit for each server of a zone, and 3 spare ones')
     .option(
-      '--units <n>',
-      `number of units (shards), which cannot be changed later. ${ONE_UNIT_ADVICE}`,
-      DEFAULT_UNITS,
+      '--accounts <n>',
+      'the number of accounts that you expect, for advice on units and memory',
+      (text) => parseWhole('--accounts', text, ACCOUNTS_MAX, 1),
     )
-    .option('--spare-units <n>', SPARE_UNITS_HELP)
     .addOption(new Option('--copies <n>', 'replicas of each unit (default: 3)').choices(['3', '5']))
     .option('--config-dir <dir>', 'where each machine will have these files', CONFIG_DIR)
     .option('--data-dir <dir>', 'where each machine will keep its data', DATA_DIR)
@@ -67,6 +72,7 @@ export function register(program: Command): void {
         'server',
         'units',
         'spareUnits',
+        'accounts',
         'copies',
         'configDir',
         'dataDir',
@@ -83,12 +89,11 @@ export function register(program: Command): void {
       if (given.join !== undefined) return initJoiner(folder, { ...given, join: given.join });
       if (given.id !== undefined) throw new MisuseError('--id goes with --join');
       checkEmpty(folder);
-      const units = givenUnits(command);
-      init(folder, await prompted({ ...given, units: units ?? given.units }, units !== undefined));
+      init(folder, await prompted(given));
     });
 }
 
-async function prompted(given: GivenFlags, hasUnits: boolean): Promise<Flags> {
+async function prompted(given: GivenFlags): Promise<Flags> {
   const { server, administrator = [DEFAULT_ADMINISTRATOR] } = given;
   if (server !== undefined) return { ...given, server, administrator };
   if (!process.stdin.isTTY) {
@@ -104,7 +109,7 @@ async function prompted(given: GivenFlags, hasUnits: boolean): Promise<Flags> {
     input: process.stdin,
     output: process.stderr,
     administrators: given.administrator,
-    units: hasUnits ? given.units : undefined,
+    hasUnits: given.units !== undefined || given.spareUnits !== undefined,
     checkCluster: check,
   });
   return { ...given, ...answers };
@@ -121,8 +126,12 @@ function init(folder: string, flags: Flags): void {
   const certsFolder = join(folder, CERTS_FOLDER);
   const clientFile = join(folder, CLIENT_FILE);
   const survives = survivalText({ zones: configs[0]!.zones!, servers });
+  const counts = { units: configs[0]!.units!, spareUnits: configs[0]!.spareUnits ?? 0 };
+  const capacity = capacityText(counts, flags.accounts);
   if (flags.json) {
-    console.log(toJson({ clusterId, servers, clientFile, certsFolder, survives }));
+    console.log(
+      toJson({ clusterId, servers, clientFile, certsFolder, survives, ...counts, capacity }),
+    );
     return;
   }
   const rows = servers.map((one) => [`${one.id}`, one.zone, one.address, one.folder]);
@@ -138,6 +147,8 @@ function init(folder: string, flags: Flags): void {
   console.log(`cluster ${clusterId}
 ${table([['server', 'zone', 'gRPC', 'files'], ...rows])}${urls.join('')}
 ${survives}
+${growthText(counts)}
+${capacity}
 
 1. Copy each server's files to ${flags.configDir} on its machine. Give them and ${flags.dataDir}
    to the user ${unit === null ? 'that runs it' : 'evenkeel'}, and check as that user: evenkeel doctor ${config}

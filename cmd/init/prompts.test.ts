@@ -8,13 +8,13 @@ import { askForLayout } from './prompts.ts';
 const FLAGS = { units: '4', configDir: '/etc', dataDir: '/data', administrator: ['admin'] };
 
 /** Each | stands for Enter. */
-async function answer(typed: string, administrators?: string[], units?: string) {
+async function answer(typed: string, administrators?: string[], hasUnits = false) {
   const output = new PassThrough();
   const answers = await askForLayout({
     input: new PassThrough().end(typed.replaceAll('|', '\n')),
     output,
     administrators,
-    units,
+    hasUnits,
     checkCluster: (server) => configsOf('0'.repeat(32), { ...FLAGS, server }),
   });
   return { ...answers, said: await text(output.end()) };
@@ -24,15 +24,13 @@ it('asks for zone, city and address of each server, and for the administrator', 
   expect(await answer('a|rome|a.example|b||[::1]:7402| c |oslo|c.example||ann||')).toMatchObject({
     server: ['rome/a=a.example', 'rome/b=[::1]:7402', 'oslo/c=c.example'],
     administrator: ['ann'],
-    units: '4',
   });
 });
 
 it('asks for no further city if the first zone has none, and not for what a flag has given', async () => {
-  expect(await answer('a||one|b|two|c|three||', ['bob'], '16')).toMatchObject({
+  expect(await answer('a||one|b|two|c|three||', ['bob'], true)).toMatchObject({
     server: ['a=one', 'b=two', 'c=three'],
     administrator: ['bob'],
-    units: '16',
   });
 });
 
@@ -53,7 +51,7 @@ it('says what is wrong with an answer, and asks again', async () => {
     'two servers',
     'three zones',
     'taken',
-    'Choose 1 if',
+    'Choose even units only if',
     'the number of units',
   ];
   expect(said).toMatch(new RegExp(reasons.join('.*'), 's'));

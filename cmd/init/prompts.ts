@@ -3,15 +3,20 @@ import type { Readable, Writable } from 'node:stream';
 import { isAddress } from '../../server/core/address.ts';
 import { configSchema } from '../../server/system/config/schema.ts';
 import { parseServerSpecs } from '../../tools/init/configs.ts';
+import { UNITS_MAX, type UnitFlags } from '../../tools/init/unit-flags.ts';
 import { InterruptedError, MisuseError } from '../../tools/terminal/exit.ts';
 import { parseWhole } from '../../tools/terminal/parse.ts';
 import { addAdministrator } from '../access/administrators.ts';
-import { DEFAULT_UNITS, ONE_UNIT_ADVICE } from '../options/units.ts';
 
 export const DEFAULT_ADMINISTRATOR = 'admin';
 
 const OPENING = `Name the servers: usually three, each in a zone (a data centre) of its own.
 The zones of the first server's city lead. Nothing is written before the last answer.
+`;
+
+const UNITS_ADVICE = `Units are the shards of the books, and their number never changes.
+The default is fastest: one busy unit for each server of a zone, and three spare ones to grow into.
+Choose even units only if today's customers will outgrow one machine.
 `;
 
 /** Prompts until `parse` accepts the answer. `parse` rejects one by throwing `MisuseError`. */
@@ -23,8 +28,8 @@ export interface InitPrompts {
   readonly output: Writable;
   /** The values of `--administrator`, or undefined to prompt for one. */
   readonly administrators: readonly string[] | undefined;
-  /** The number of units from the flags, or undefined to prompt for it. */
-  readonly units: string | undefined;
+  /** Whether the flags have chosen the units, so that no prompt asks for them. */
+  readonly hasUnits: boolean;
   /**
    * Throws `MisuseError` if the servers, each as `[CITY/]ZONE=HOST[:PORT]`, form no valid cluster.
    */
@@ -37,7 +42,7 @@ export interface InitPrompts {
  */
 export async function askForLayout(
   options: InitPrompts,
-): Promise<{ server: string[]; administrator: readonly string[]; units: string }> {
+): Promise<{ server: string[]; administrator: readonly string[] } & UnitFlags> {
   const { input, output, administrators, checkCluster } = options;
   const terminal = createInterface({ input, output });
   const lines = terminal[Symbol.asyncIterator]();
@@ -75,7 +80,7 @@ export async function askForLayout(
       (await ask(`First administrator (Enter for ${DEFAULT_ADMINISTRATOR})`, (name) =>
         addAdministrator(name || DEFAULT_ADMINISTRATOR),
       ));
-    return { server, administrator, units: options.units ?? (await askForUnits(ask, output)) };
+    return { server, administrator, ...(options.hasUnits ? {} : await askForUnits(ask, output)) };
   } finally {
     terminal.close();
   }
@@ -107,13 +112,10 @@ async function askServers(ask: Ask, checkCluster: InitPrompts['checkCluster']): 
   }
 }
 
-function askForUnits(ask: Ask, output: Writable): Promise<string> {
-  output.write(
-    `Units are the shards of the books, and their number never changes.\n${ONE_UNIT_ADVICE}\n`,
-  );
-  return ask(
-    `Units (Enter for ${DEFAULT_UNITS})`,
-    (answer) => `${parseWhole('the number of units', answer || DEFAULT_UNITS, 256, 1)}`,
+function askForUnits(ask: Ask, output: Writable): Promise<UnitFlags> {
+  output.write(UNITS_ADVICE);
+  return ask('Even units (Enter for the default)', (answer) =>
+    answer === '' ? {} : { units: `${parseWhole('the number of units', answer, UNITS_MAX, 1)}` },
   );
 }
 

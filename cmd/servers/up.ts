@@ -5,17 +5,25 @@ import { LocalCluster } from '../../live/cluster/local-cluster.ts';
 import { TemporaryFolder } from '../../live/cluster/temporary-folder.ts';
 import { EvenkeelError } from '../../server/core/error.ts';
 import type { LogLine } from '../../server/core/log-line.ts';
+import { REPLICAS_BY_DEFAULT, type UnitCounts } from '../../server/core/topology.ts';
 import { writeAtomic } from '../../server/system/files/atomic-file.ts';
 import { tlsFilesIn } from '../../server/system/tls/names.ts';
-import { parseUnits, type UnitFlags } from '../../tools/init/unit-flags.ts';
+import {
+  defaultUnits,
+  EVEN_UNITS,
+  parseUnits,
+  type UnitFlags,
+} from '../../tools/init/unit-flags.ts';
+import { growthText } from '../../tools/init/units-text.ts';
 import { certsFolderOf } from '../../tools/local/certificates.ts';
+import { readCluster } from '../../tools/local/cluster-folder.ts';
 import { FailedError } from '../../tools/terminal/exit.ts';
 import { parseWhole } from '../../tools/terminal/parse.ts';
 import { ProgressLine } from '../../tools/terminal/progress.ts';
 import { table, toJson } from '../../tools/terminal/show.ts';
 import { addAdministrator } from '../access/administrators.ts';
 import { LOCAL_CLIENT_FILE, switchLine } from '../cluster/client-file.ts';
-import { DEFAULT_UNITS, givenUnits, ONE_UNIT_ADVICE, SPARE_UNITS_HELP } from '../options/units.ts';
+import { withUnits } from '../options/units.ts';
 import { SERVER_COMMAND } from './server-command.ts';
 
 const DEFAULT_PORT = 7_401;
@@ -37,7 +45,7 @@ interface Flags extends UnitFlags {
 }
 
 /** What `up` prints once the cluster is serving. */
-interface RunningCluster {
+interface RunningCluster extends UnitCounts {
   readonly servers: readonly {
     readonly id: number;
     readonly zone: string;
@@ -57,7 +65,7 @@ interface RunningCluster {
 
 /** Adds `up`, which runs 3 zones, or one server, on this machine until Ctrl-C. */
 export function register(program: Command): void {
-  program
+  const command = program
     .command('up')
     .option('--data <dir>', 'where the zones keep their data', 'evenkeel-data')
     .option('--single', 'run one server in place of three zones')
@@ -66,13 +74,11 @@ export function register(program: Command): void {
         '--temporary',
         'keep the data only until the end, which also comes when the parent process ends; with --single, a test can move the clock',
       ).conflicts('data'),
-    )
-    .option(
-      '--units <n>',
-      `number of units (shards), fixed when the folder is first used. ${ONE_UNIT_ADVICE}`,
-      DEFAULT_UNITS,
-    )
-    .option('--spare-units <n>', SPARE_UNITS_HELP)
+    );
+  withUnits(
+    command,
+    "the folder's; in a new one, 1 busy unit and 3 spare ones; with --temporary, 4 even ones",
+  )
     .option(
       '--port <n>',
       'the first gRPC port; the other ports are up to 32 above it. 0 takes any free ports',
@@ -97,8 +103,7 @@ export function register(program: Command): void {
     .action(up);
 }
 
-async function up(given: Flags, command: Command): Promise<void> {
-  const flags = { ...given, units: givenUnits(command) ?? given.units };
+async function up(flags: Flags): Promise<void> {
   const firstPort =
     flags.port === '0' ? 0 : parseWhole('--port', flags.port, FIRST_PORT_MAX, 1_024);
   const ended = Promise.withResolvers<void>();
@@ -117,6 +122,19 @@ async function up(given: Flags, command: Command): Promise<void> {
   }
 }
 
+/** Returns the units and the number of zones: those of the flags, or the folder's, or the default. */
+function layoutOf(flags: Flags): { counts: Required<UnitCounts>; zones: 1 | 3 } {
+  const given = parseUnits(flags);
+  const stored = readCluster(flags.data);
+  // Programs under test should meet transfers between units.
+  const byDefault = flags.temporary ? EVEN_UNITS : defaultUnits([], REPLICAS_BY_DEFAULT);
+  const { units, spareUnits = 0 } = given ?? stored ?? byDefault;
+  return {
+    counts: { units, spareUnits },
+    zones: flags.single || stored?.zones.length === 1 ? 1 : 3,
+  };
+}
+
 async function run(
   flags: Flags,
   firstPort: number,
@@ -125,15 +143,16 @@ async function run(
 ): Promise<void> {
   // Only for temporary data: after a restart, the real clock would be behind the books.
   const movableClock = flags.single === true && flags.temporary === true;
+  const { counts, zones } = layoutOf(flags);
   const progress = new ProgressLine({ plain: true });
-  progress.step(`starting ${flags.single ? 'one server' : 'three zones'} in ${flags.data}`);
+  progress.step(`starting ${zones === 1 ? 'one server' : 'three zones'} in ${flags.data}`);
   progress.note(
-    `${flags.single ? 'its log is' : 'their logs are'} ${join(flags.data, '*', 'server.log')}`,
+    `${zones === 1 ? 'its log is' : 'their logs are'} ${join(flags.data, '*', 'server.log')}`,
   );
   const cluster = await LocalCluster.create({
     dataDir: flags.data,
-    ...parseUnits(flags),
-    zones: flags.single ? 1 : 3,
+    ...counts,
+    zones,
     ...(firstPort > 0 && { firstPort }),
     // Disable the clock jump guard, because a laptop VM's clock jumps after each sleep.
     overrides: { limits: { clockJumpSeconds: 0 }, ...(movableClock && { movableClock }) },
@@ -176,6 +195,7 @@ async function run(
     const running = {
       ...{ http: servers[0]!.http, servers, data: flags.data, administrators },
       clusterId: config.clusterId,
+      ...counts,
       ...(movableClock && { control: `127.0.0.1:${controlPort}` }),
     };
     console.log(flags.json ? toJson(running) : textOf(running, firstPort, flags.temporary));
@@ -203,6 +223,7 @@ function textOf(running: RunningCluster, firstPort: number, isTemporary = false)
           `      ${also('http')}`,
           "survives the loss of any one zone; after that of hz1 and hz2, 'evenkeel promote' carries on with sh1",
         ]),
+    growthText(running),
     ...(control === undefined ? [] : [`control socket for the clock: ${control}`]),
     `data in ${data}; Ctrl-C stops ${servers.length === 1 ? 'it' : 'all three'}${isTemporary ? ' and removes the data' : ''}`,
     ...(EVENKEEL_CLIENT || EVENKEEL_SERVERS

@@ -20,6 +20,7 @@ file, which \`evenkeel init\` normally writes for you. This is the file of the f
   "metricsListen": "10.0.0.1:7431",
   "dataDir": "/var/lib/evenkeel",
   "units": 4,
+  "spareUnits": 3,
   "zones": [
     { "name": "hz1", "city": "hangzhou", "leaderWeight": 1 },
     { "name": "hz2", "city": "hangzhou", "leaderWeight": 1 },

@@ -5,7 +5,7 @@ import { expect, onTestFinished, test } from 'vitest';
 import { accountId, type EvenkeelClient, id, partyFor } from '../../client/index.ts';
 import { ZONES } from '../../live/cluster/cluster-plan.ts';
 import { until } from '../../live/until.ts';
-import { configFileOf } from '../../tools/local/cluster-folder.ts';
+import { configFileOf, readCluster } from '../../tools/local/cluster-folder.ts';
 import { connect, startCluster } from './support/cluster.ts';
 import { Command, run } from './support/command.ts';
 import { tempFolder } from './support/defer.ts';
@@ -152,17 +152,16 @@ test(
     await cluster.stop();
     await prove('stopped', `--data=${data}`);
 
-    expect(await evenkeel('restore', backup, '--into', restored)).toContain(
-      '--units 3 --spare-units 2',
-    );
+    await evenkeel('restore', backup, '--into', restored);
     const { epoch } = JSON.parse(await evenkeel('backup', backup, '--base', '--json'));
     const fromBase = ['--from', `${epoch}`, '--into', join(root, 'from-base')];
-    expect(await evenkeel('restore', backup, ...fromBase)).toContain('--units 3 --spare-units 2');
+    await evenkeel('restore', backup, ...fromBase);
+    expect(readCluster(join(root, 'from-base'))).toMatchObject({ units: 3, spareUnits: 2 });
     const up = ['up', '--data', restored, '--port', '0', '--json'];
     expect((await run(onTestFinished, [...up, '--units', '3'])).stderr).toContain(
       'made with 2 spare units',
     );
-    const running = new Command(onTestFinished, [...up, '--spare-units', '2']);
+    const running = new Command(onTestFinished, up);
     await until('the restored cluster', WAIT_MS, () => running.stdout.endsWith('\n'));
     const successor = connect(onTestFinished, [JSON.parse(running.stdout).servers[0].address]);
     await customers.expectBalancesAt(successor);

@@ -1,12 +1,13 @@
 import { join } from 'node:path';
 import { isAddress, PORT_MAX } from '../../server/core/address.ts';
+import { REPLICAS_BY_DEFAULT } from '../../server/core/topology.ts';
 import { checkConfig } from '../../server/system/config/config.ts';
 import type { ConfigInput } from '../../server/system/config/schema.ts';
 import { certNameOf, tlsFilesIn } from '../../server/system/tls/names.ts';
 import { MisuseError } from '../terminal/exit.ts';
 import { parseWhole } from '../terminal/parse.ts';
 import { type TokenFlags, tokenSettingsOf } from './tokens.ts';
-import { parseUnits, type UnitFlags } from './unit-flags.ts';
+import { defaultUnits, parseUnits, type UnitFlags } from './unit-flags.ts';
 
 export const SECRET_FILE = 'audit-secret.txt';
 /** Base name of each server's own certificate and key files. */
@@ -62,9 +63,11 @@ export function configsOf(clusterId: string, flags: LayoutFlags): ConfigInput[] 
     throw new MisuseError('--administrator: name one with a certificate too, for client.json');
   if (flags.copies === '5' && specs.length < 5)
     throw new MisuseError(`--copies 5 needs five servers, and there are ${specs.length}`);
+  const serverZones = specs.map(({ zone }) => zone);
   const shared = {
     dataDir: flags.dataDir,
-    ...parseUnits(flags),
+    ...(parseUnits(flags) ??
+      defaultUnits(serverZones, Number(flags.copies ?? REPLICAS_BY_DEFAULT))),
     ...(flags.copies && { copies: Number(flags.copies) as 3 | 5 }),
     zones: zonesOf(specs),
     servers: specs.map(({ zone, address, peerAddress }, i) => ({

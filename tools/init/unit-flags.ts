@@ -2,20 +2,28 @@ import type { UnitCounts } from '../../server/core/topology.ts';
 import { MisuseError } from '../terminal/exit.ts';
 import { parseWhole } from '../terminal/parse.ts';
 
-const UNITS_MAX = 256;
+export const UNITS_MAX = 256;
+/** Number of spare units of a cluster that is created without `--units` and `--spare-units`. */
+const DEFAULT_SPARE_UNITS = 3;
+/** The layout of throw-away clusters, in which three of four random transfers cross units. */
+export const EVEN_UNITS: UnitCounts = { units: 4 };
 
 export interface UnitFlags {
-  readonly units: string;
+  readonly units?: string | undefined;
   readonly spareUnits?: string | undefined;
 }
 
 /**
- * Parses `--units` and `--spare-units`. The result omits `spareUnits` if it is 0, so that earlier
- * releases can read the configuration.
+ * Parses `--units` and `--spare-units`, and returns undefined if neither is given. The result omits
+ * `spareUnits` if it is 0, so that earlier releases can read the configuration. `--spare-units 0` alone
+ * gives `evenUnits`.
  */
-export function parseUnits(flags: UnitFlags): UnitCounts {
+export function parseUnits(flags: UnitFlags, evenUnits = EVEN_UNITS.units): UnitCounts | undefined {
+  if (flags.units === undefined && flags.spareUnits === undefined) return undefined;
+  const spareUnits = parseWhole('--spare-units', flags.spareUnits ?? '0', UNITS_MAX - 1);
+  if (flags.units === undefined)
+    return spareUnits === 0 ? { units: evenUnits } : { units: spareUnits + 1, spareUnits };
   const units = parseWhole('--units', flags.units, UNITS_MAX, 1);
-  const spareUnits = parseSpare(flags.spareUnits);
   if (spareUnits >= units)
     throw new MisuseError(
       `--spare-units must be below --units, which counts them too: got ${spareUnits} of ${units}`,
@@ -24,19 +32,15 @@ export function parseUnits(flags: UnitFlags): UnitCounts {
 }
 
 /**
- * Returns the total number of units if only `--spare-units` is given: one ordinary unit plus the
- * spare ones, which stay nearly empty and are kept for growth. Undefined if there are no spare
- * units.
+ * Returns the default layout for servers in these zones: one busy unit for each server of a zone,
+ * plus the spare ones. A second busy unit pays only if it can have `replicas` servers of its own.
  */
-export function impliedUnits(spareText: string | undefined): string | undefined {
-  const spareUnits = parseSpare(spareText);
-  return spareUnits === 0 ? undefined : `${spareUnits + 1}`;
+export function defaultUnits(serverZones: readonly string[], replicas: number): UnitCounts {
+  const serversPerUnit = Math.max(new Set(serverZones).size, replicas);
+  const busyUnits = Math.max(1, Math.floor(serverZones.length / serversPerUnit));
+  return { units: busyUnits + DEFAULT_SPARE_UNITS, spareUnits: DEFAULT_SPARE_UNITS };
 }
 
 export function unitFlagsText({ units, spareUnits = 0 }: UnitCounts): string {
   return `--units ${units}${spareUnits === 0 ? '' : ` --spare-units ${spareUnits}`}`;
-}
-
-function parseSpare(text = '0'): number {
-  return parseWhole('--spare-units', text, UNITS_MAX - 1);
 }

@@ -53,13 +53,13 @@ export function clusterIn(
   if (found.units !== units) {
     throw foreignFolder(
       `${root} was made with ${found.units} units, not ${units}`,
-      `give --units ${found.units}`,
+      'leave out --units and --spare-units',
     );
   }
   if ((found.spareUnits ?? 0) !== spareUnits) {
     throw foreignFolder(
       `${root} was made with ${found.spareUnits ?? 0} spare units, not ${spareUnits}`,
-      `give --units ${found.units} --spare-units ${found.spareUnits ?? 0}`,
+      'leave out --units and --spare-units',
     );
   }
   if (found.zones.join() !== zones.join()) {
@@ -123,8 +123,8 @@ export function auditLocations(dataDir: string): LogsLocation[] {
   }));
 }
 
-/** Reads cluster.json. Returns null if the folder has none. */
-function readCluster(root: string): ClusterFile | null {
+/** Reads a local cluster's cluster.json. Returns null if the folder has none. */
+export function readCluster(root: string): ClusterFile | null {
   const file = join(root, CLUSTER_FILE);
   if (!existsSync(file)) return null;
   let value: unknown;

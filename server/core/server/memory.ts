@@ -36,6 +36,11 @@ export function accountsMaxOf(memoryBytes: number): number {
   return Math.floor((memoryBytes * USABLE_SHARE - baseBytes) / ACCOUNT_BYTES);
 }
 
+/** Returns the memory, in bytes, that a server uses for one unit with this many accounts. */
+export function memoryFor(accounts: number): number {
+  return BASE_BYTES + accounts * (ACCOUNT_BYTES + SECOND_LOG_BYTES);
+}
+
 /**
  * Returns how many accounts a server's replicas hold, internal ones included, and the limit at
  * which new ones are refused. `fitting` is the number of accounts that fit in memory. The limit is
