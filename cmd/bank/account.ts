@@ -3,6 +3,7 @@ import { parseName } from '../../bank/index.ts';
 import { formatId, parseId } from '../../tools/terminal/parse.ts';
 import { printOut } from '../../tools/terminal/show.ts';
 import { unwrap } from '../cluster/bank-calls.ts';
+import { partyInUnit, UNIT_OPTION } from '../cluster/unit-party.ts';
 import { addAccountCommands } from '../ledger/account.ts';
 import { accountIdOf, parseAccount } from '../ledger/account-arg.ts';
 import {
@@ -19,6 +20,7 @@ export function register(program: Command): void {
   addAccountCommands(account);
   withInstitution(account.command('open <customer> [name...]'))
     .option('--reopen', 'open the account again if it was closed')
+    .option(...UNIT_OPTION)
     .action(open);
   withInstitution(account.command('close <customer>'))
     .option('--to <account>', 'pay the money to this account, by id or name (default: cash)')
@@ -29,14 +31,18 @@ export function register(program: Command): void {
 function open(
   customer: string,
   words: string[],
-  flags: InstitutionFlags & { readonly reopen?: boolean },
+  flags: InstitutionFlags & { readonly reopen?: boolean; readonly unit?: string },
 ): Promise<void> {
-  const party = parseId('customer', customer, 2n ** 64n - 1n);
+  const given = parseId('customer', customer, 2n ** 64n - 1n);
   // An IBAN pasted without quotes arrives as several arguments.
   const typed = words.length === 0 ? undefined : words.join(' ');
   if (typed !== undefined) parseName('name', typed);
   return forInstitution(flags, async (institution) => {
     const { client, ledger } = institution;
+    const { party } =
+      flags.unit === undefined
+        ? { party: given }
+        : await partyInUnit(client, flags.unit, `${given}`);
     const request = { ledger: ledger.number, customer: party, name: typed, reopen: flags.reopen };
     const { status, ...opened } = await unwrap(client.bank.openAccount(request));
     const [accountId, name] = [BigInt(opened.accountId), opened.name || null];

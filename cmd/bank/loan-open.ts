@@ -16,6 +16,7 @@ import { MisuseError } from '../../tools/terminal/exit.ts';
 import { formatId, parseAmount, parseId, parseWhole, U32_MAX } from '../../tools/terminal/parse.ts';
 import { printOut } from '../../tools/terminal/show.ts';
 import { dayField, unwrap, withRetryHint } from '../cluster/bank-calls.ts';
+import { partyInUnit, UNIT_OPTION } from '../cluster/unit-party.ts';
 import { type LoanFlags, loanFlagOf, loanName } from './borrower-arg.ts';
 import { forInstitution, idFields, withInstitution } from './institutions.ts';
 import {
@@ -31,6 +32,7 @@ import {
 
 interface OpenFlags extends LoanFlags, ScheduleFlags {
   readonly product: string;
+  readonly unit?: string;
   readonly limit?: string;
   readonly margin?: string;
   readonly dueDay?: string;
@@ -40,12 +42,11 @@ interface OpenFlags extends LoanFlags, ScheduleFlags {
 }
 
 interface LoanIdentity {
-  readonly borrower: bigint;
   readonly loan: number;
   readonly product: number;
 }
 
-type Opener = (institution: Institution) => Promise<BankResponse<'openLoan'>>;
+type Opener = (institution: Institution, borrower: bigint) => Promise<BankResponse<'openLoan'>>;
 
 /**
  * Options of `loan open` that select an instalment loan. With none of them it opens a credit line.
@@ -72,6 +73,7 @@ export function addOpen(loan: Command): void {
     .requiredOption('--product <n>', 'the number of the loan product')
     .option('--loan <n>', "the loan's number, up to 999 (default: 0, or 1 with a schedule)")
     .option('--margin <rate>', "a yearly rate on top of the product's, such as 1.5% or -0.2%")
+    .option(...UNIT_OPTION)
     .optionsGroup('A credit line:')
     .addOption(ofLine('--limit <amount>', 'how much principal the borrower may owe'))
     .addOption(
@@ -97,20 +99,23 @@ export function addOpen(loan: Command): void {
 }
 
 function open(borrower: string | undefined, flags: OpenFlags): Promise<void> {
-  const party =
-    borrower === undefined ? accountId() >> 64n : parseId('borrower', borrower, 2n ** 64n - 1n);
+  const given = borrower === undefined ? undefined : parseId('borrower', borrower, 2n ** 64n - 1n);
   const product = parseWhole('--product', flags.product, U32_MAX, 1);
   const hasSchedule = SCHEDULE_FLAGS.some((name) => flags[name] !== undefined);
   const number = loanFlagOf(flags) ?? (hasSchedule ? 1 : 0);
-  const opener = (hasSchedule ? instalmentOpener : lineOpener)(
-    { borrower: party, loan: number, product },
-    flags,
-  );
-  const failed = withRetryHint({ hint: `repeat this command as 'evenkeel loan open ${party}'` });
+  const opener = (hasSchedule ? instalmentOpener : lineOpener)({ loan: number, product }, flags);
   return forInstitution(flags, async (institution) => {
+    const { party } =
+      flags.unit === undefined
+        ? { party: given ?? accountId() >> 64n }
+        : await partyInUnit(institution.client, flags.unit, given?.toString());
+    const withoutUnit = flags.unit === undefined ? '' : ', without --unit';
+    const failed = withRetryHint({
+      hint: `repeat this command as 'evenkeel loan open ${party}'${withoutUnit}`,
+    });
     const hadAccount =
       flags.json || (await findCurrent(institution, party).catch(failed)) !== undefined;
-    const { status, day, accounts } = await opener(institution).catch(failed);
+    const { status, day, accounts } = await opener(institution, party).catch(failed);
     const currentAccountId = BigInt(accounts!.current);
     const facts = { borrower: party, loan: number, currentAccountId, status, day };
     const text = `${loanName({ party, number })}: ${status}, with the current account ${formatId(currentAccountId)}; counts from ${day}`;
@@ -133,10 +138,11 @@ function lineOpener(named: LoanIdentity, flags: OpenFlags): Opener {
     margin: formatRate(parseRate('--margin', margin)),
     dueDay: parseWhole('--due-day', dueDay, 31, 1),
   };
-  return async ({ client, ledger }) =>
+  return async ({ client, ledger }, borrower) =>
     unwrap(
       client.bank.openLoan({
         ...request,
+        borrower,
         ledger: ledger.number,
         limit: parseAmount(limit, ledger, '--limit'),
       }),
@@ -146,7 +152,7 @@ function lineOpener(named: LoanIdentity, flags: OpenFlags): Opener {
 function instalmentOpener(named: LoanIdentity, flags: OpenFlags): Opener {
   const { margin, rate, dayCount, rounding } = flags;
   required('--principal', flags.principal);
-  const { borrower, loan, product } = named;
+  const { loan, product } = named;
   const { start, firstDue, method, every, step, ...counts } = scheduleOf(flags);
   const shape = {
     ...counts,
@@ -172,7 +178,7 @@ function instalmentOpener(named: LoanIdentity, flags: OpenFlags): Opener {
       rounding === undefined ? null : parseRounding('--rounding', rounding),
     ],
   ] as const;
-  return async (institution) => {
+  return async (institution, borrower) => {
     const { client, ledger } = institution;
     const schedule = { ...shape, ...amountsOf(flags, ledger) };
     for (const [flag, name, value] of expected) {
@@ -185,8 +191,8 @@ function instalmentOpener(named: LoanIdentity, flags: OpenFlags): Opener {
         `${flag}: product ${product} has ${terms[name]}; take that, or another product`,
       );
     }
-    return unwrap(client.bank.openLoan({ ...request, ledger: ledger.number, schedule })).catch(
-      withFlagName,
-    );
+    return unwrap(
+      client.bank.openLoan({ ...request, borrower, ledger: ledger.number, schedule }),
+    ).catch(withFlagName);
   };
 }
