@@ -28,6 +28,7 @@ function forecastOf(forecast: Forecast): Forecast {
     ...forecast,
     diskDays: known(forecast.diskDays),
     memoryDays: known(forecast.memoryDays),
+    repairDays: forecast.repairBytes ? known(forecast.repairDays!) : null,
   };
 }
 

@@ -599,6 +599,16 @@ export interface Forecast {
   readonly diskRoomBytes: number;
   readonly diskBytesPerDay: number;
   /**
+   * The free disk space that a repair needs: the size of the largest unit's database. 0 if the
+   * server has no peer to repair from, and from servers up to release 0.5.0.
+   */
+  readonly repairBytes?: number;
+  /**
+   * Days until the disk lacks that space, or 0 if it does now. Null if there is no growth, it is not
+   * known yet, or `repairBytes` is 0.
+   */
+  readonly repairDays?: number | null;
+  /**
    * Days until new accounts are refused with `memory_full`, or 0 if they are now. Null if there is
    * no growth, or it is not known yet.
    */

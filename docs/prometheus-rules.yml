@@ -99,7 +99,7 @@ groups:
         for: 1h
         labels: { severity: ticket }
         annotations:
-          summary: "The {{ $labels.resource }} of {{ $labels.instance }} is full in less than 30 days"
+          summary: "The {{ $labels.resource }} space of {{ $labels.instance }} runs out in less than 30 days"
       - alert: EvenkeelServerDown
         expr: up{job=~"evenkeel.*"} == 0
         for: 1m

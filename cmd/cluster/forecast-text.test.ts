@@ -32,3 +32,12 @@ it('gives advice when few days are left, but not after only a few minutes of gro
   expect(linesOf({ diskDays: 29, measuredMs: 600_000 })[0]).not.toContain('enlarge');
   expect(linesOf({ memoryDays: 0, measuredMs: 0 })[1]).toMatch(/memory_full.*; add memory/);
 });
+
+it('warns while a disk that is half full has no space to repair its largest unit', () => {
+  expect(linesOf({ repairBytes: 0, repairDays: null })).toHaveLength(3);
+  const repairBytes = 900e9;
+  expect(linesOf({ repairBytes, repairDays: 80 })[3]).toMatch(/lasts 80 days.*grow into a spare/);
+  expect(linesOf({ repairBytes, repairDays: 100 }, { repairBytes, repairDays: 0 })[3]).toMatch(
+    /repair space of server 2: too little, .* \(a repair needs 900 GB\); enlarge the disk/,
+  );
+});

@@ -8,6 +8,7 @@ export type DoctorCheck =
   | 'disk'
   | 'conversion'
   | 'disk_growth'
+  | 'repair_space'
   | 'memory'
   | 'new_replica'
   | 'encryption'

@@ -4,9 +4,14 @@ import { type DoctorCheck, type DoctorFinding, ok, warn } from './finding.ts';
 const HOUR_MS = 3_600_000;
 /**
  * A disk or memory that will last fewer days gets a warning, once growth has been measured for an
- * hour.
+ * hour. New machines take weeks to get, and programs must then send new customers to them.
  */
-const DAYS_MIN = 30;
+const DAYS_MIN = 90;
+const GROW = 'move a unit, or grow into a spare one';
+const EXHAUSTED: Partial<Record<DoctorCheck, string>> = {
+  memory: 'full, new accounts are refused (memory_full)',
+  repair_space: 'too little, corrupt books could not be repaired',
+};
 const UNKNOWN = 'growth is not known yet: it takes a minute to measure';
 
 type Forecast = NonNullable<ServerFacts['topology']['forecast']>;
@@ -15,18 +20,17 @@ type Days = 'diskDays' | 'memoryDays';
  * A server's capacity forecast in either form: unknown days are -1 in the protobuf message, and
  * null in the client.
  */
-type AnyForecast = Omit<Forecast, '$typeName' | Days> & Readonly<Record<Days, number | null>>;
+type AnyForecast = Omit<Forecast, '$typeName' | Days | 'repairBytes' | 'repairDays'> &
+  Readonly<Record<Days, number | null> & { repairBytes?: number; repairDays?: number | null }>;
 
 /**
  * Reports how long a server's disk and memory will last, and how long it would take to fill a
- * replacement server.
+ * replacement server. A server that can repair its books also reports the space for that.
  */
-export function forecastFindings(
-  forecast: AnyForecast,
-): [DoctorFinding, DoctorFinding, DoctorFinding] {
-  const { measuredMs, accounts, accountsMax, replicaSeconds } = forecast;
-  const diskDays = forecast.diskDays === -1 ? null : forecast.diskDays;
-  const memoryDays = forecast.memoryDays === -1 ? null : forecast.memoryDays;
+export function forecastFindings(forecast: AnyForecast): DoctorFinding[] {
+  const { measuredMs, accounts, accountsMax, replicaSeconds, repairBytes } = forecast;
+  const known = (days: number | null = null): number | null => (days === -1 ? null : days);
+  const diskDays = known(forecast.diskDays);
   const span = durationText(measuredMs / 1_000);
   const lasting = (
     check: DoctorCheck,
@@ -36,8 +40,7 @@ export function forecastFindings(
   ): DoctorFinding => {
     let text = measuredMs === 0 ? UNKNOWN : `no growth in the last ${span}`;
     if (days !== null) text = `lasts ${daysText(days)} at the growth of the last ${span}`;
-    if (days === 0)
-      text = check === 'memory' ? 'full, new accounts are refused (memory_full)' : 'full';
+    if (days === 0) text = EXHAUSTED[check] ?? 'full';
     const isShort = days === 0 || (days !== null && days < DAYS_MIN && measuredMs >= HOUR_MS);
     const message = `${text} (${what})`;
     return { ...(isShort ? warn(check, message, hint) : ok(check, message)), days };
@@ -47,9 +50,17 @@ export function forecastFindings(
   const memory = `${count(accounts)} of ${count(accountsMax)} accounts in ${bytesText(forecast.memoryBytes)}`;
   const rate = forecast.isReplicaRateMeasured ? 'the rate of its last one' : 'an assumed rate';
   const replica = `takes about ${durationText(replicaSeconds)} (${bytesText(forecast.replicaBytes)} at ${rate})`;
+  const diskHint = `enlarge the disk, archive old rows, ${GROW}`;
+  const repair = `a repair needs ${bytesText(repairBytes ?? 0)}`;
   return [
-    lasting('disk_growth', disk, diskDays, 'enlarge the disk, archive old rows, or move a unit'),
-    lasting('memory', memory, memoryDays, 'add memory and restart the server, or move a unit'),
+    lasting('disk_growth', disk, diskDays, diskHint),
+    ...(repairBytes ? [lasting('repair_space', repair, known(forecast.repairDays), diskHint)] : []),
+    lasting(
+      'memory',
+      memory,
+      known(forecast.memoryDays),
+      `add memory and restart the server, ${GROW}`,
+    ),
     { ...ok('new_replica', replica), seconds: replicaSeconds },
   ];
 }

@@ -1106,8 +1106,14 @@ type Forecast struct {
 	// True if `replica_seconds` is based on the rate at which this server has received replicas, and
 	// false if the rate is assumed.
 	IsReplicaRateMeasured bool `protobuf:"varint,11,opt,name=is_replica_rate_measured,json=isReplicaRateMeasured,proto3" json:"is_replica_rate_measured,omitempty"`
-	unknownFields         protoimpl.UnknownFields
-	sizeCache             protoimpl.SizeCache
+	// The free space that a repair needs, which builds new books of a unit beside the old ones: the
+	// size of the largest. 0 if the server has no peer to repair from, and up to release 0.5.0.
+	RepairBytes float64 `protobuf:"fixed64,12,opt,name=repair_bytes,json=repairBytes,proto3" json:"repair_bytes,omitempty"`
+	// Days until the disk lacks that space. 0 if it does now. -1 if there is no growth, or it is not
+	// known yet. It means nothing if `repair_bytes` is 0.
+	RepairDays    float64 `protobuf:"fixed64,13,opt,name=repair_days,json=repairDays,proto3" json:"repair_days,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Forecast) Reset() {
@@ -1215,6 +1221,20 @@ func (x *Forecast) GetIsReplicaRateMeasured() bool {
 		return x.IsReplicaRateMeasured
 	}
 	return false
+}
+
+func (x *Forecast) GetRepairBytes() float64 {
+	if x != nil {
+		return x.RepairBytes
+	}
+	return 0
+}
+
+func (x *Forecast) GetRepairDays() float64 {
+	if x != nil {
+		return x.RepairDays
+	}
+	return 0
 }
 
 // Whether a server in a remote city could be promoted to a new cluster after the loss of the
@@ -5275,7 +5295,7 @@ const file_evenkeel_v1_cluster_proto_rawDesc = "" +
 	"\x11deleting_unit_ids\x18\x05 \x03(\rR\x0fdeletingUnitIds\x12\x1a\n" +
 	"\bproblems\x18\x06 \x03(\tR\bproblems\x12\x1b\n" +
 	"\tbase_hash\x18\a \x01(\tR\bbaseHash\x12\"\n" +
-	"\rhas_audit_log\x18\b \x01(\bR\vhasAuditLog\"\xa7\x03\n" +
+	"\rhas_audit_log\x18\b \x01(\bR\vhasAuditLog\"\xeb\x03\n" +
 	"\bForecast\x12\x1f\n" +
 	"\vmeasured_ms\x18\x01 \x01(\x01R\n" +
 	"measuredMs\x12\x1b\n" +
@@ -5290,7 +5310,10 @@ const file_evenkeel_v1_cluster_proto_rawDesc = "" +
 	"\rreplica_bytes\x18\t \x01(\x01R\freplicaBytes\x12'\n" +
 	"\x0freplica_seconds\x18\n" +
 	" \x01(\x01R\x0ereplicaSeconds\x127\n" +
-	"\x18is_replica_rate_measured\x18\v \x01(\bR\x15isReplicaRateMeasured\"\x96\x01\n" +
+	"\x18is_replica_rate_measured\x18\v \x01(\bR\x15isReplicaRateMeasured\x12!\n" +
+	"\frepair_bytes\x18\f \x01(\x01R\vrepairBytes\x12\x1f\n" +
+	"\vrepair_days\x18\r \x01(\x01R\n" +
+	"repairDays\"\x96\x01\n" +
 	"\tPromotion\x12$\n" +
 	"\x0efar_server_ids\x18\x01 \x03(\rR\ffarServerIds\x12\x14\n" +
 	"\x05state\x18\x02 \x01(\tR\x05state\x12\x17\n" +

@@ -347,10 +347,11 @@ export const METRICS = {
   },
   evenkeel_time_until_full_seconds: {
     type: 'gauge',
-    help: 'Time until the disk is full, or the memory takes no more accounts, at the measured growth. Absent while no growth is known.',
+    help: 'Time until the disk is full, it has no space left for a repair, or the memory takes no more accounts, at the measured growth. Absent while no growth is known.',
     label: 'resource',
     samples: ({ topology: { forecast } }) =>
-      (['disk', 'memory'] as const).flatMap((resource) => {
+      (['disk', 'memory', 'repair'] as const).flatMap((resource) => {
+        if (resource === 'repair' && !forecast?.repairBytes) return [];
         const days = forecast?.[`${resource}Days`] ?? -1;
         return days < 0 ? [] : [[days * 86_400, resource] as const];
       }),

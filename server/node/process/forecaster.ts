@@ -20,6 +20,7 @@ const NO_PAGES: PageUsage = { usedBytes: 0, freeBytes: 0 };
 
 interface ReplicaSample extends ReplicaSize, PageUsage {
   readonly index: number;
+  readonly booksUsedBytes: number;
   readonly booksFreeBytes: number;
 }
 
@@ -65,7 +66,12 @@ export class Forecaster {
       this.#samples.values().reduce((all, one) => all + one[key], 0);
     const { accounts, accountsMax } = accountUsage(this.#units, accountsMaxOf(this.#memoryBytes));
     const diskRoomBytes = spareBytes + sum('freeBytes');
+    const repairBytes = this.#repairBytes;
+    // New books can't use the free pages of other files, and grow along with the old ones.
+    const repairBytesPerDay = bytesPerDay * (1 + repairBytes / (sum('usedBytes') || 1));
     return create(ForecastSchema, {
+      repairBytes,
+      repairDays: daysOf(spareBytes - repairBytes, repairBytesPerDay),
       measuredMs,
       diskDays: spareBytes === 0 ? 0 : daysOf(diskRoomBytes, bytesPerDay),
       diskRoomBytes,
@@ -78,6 +84,15 @@ export class Forecaster {
       replicaSeconds: sum('usedBytes') / (receivedBytesPerSecond || REPLICA_BYTES_PER_SECOND),
       isReplicaRateMeasured: receivedBytesPerSecond > 0,
     });
+  }
+
+  /** The size of the largest books that another server could repair. 0 if there are none. */
+  get #repairBytes(): number {
+    const replicated = this.#units.filter(({ others }) => others.voters.length > 1);
+    return Math.max(
+      0,
+      ...replicated.map(({ unit }) => this.#samples.get(unit)?.booksUsedBytes ?? 0),
+    );
   }
 
   freeBytesOfBooks(unit: number): number {
@@ -135,6 +150,7 @@ export class Forecaster {
       state,
       usedBytes,
       freeBytes,
+      booksUsedBytes: own.usedBytes,
       booksFreeBytes: own.freeBytes,
       accounts: accountCount,
     };
