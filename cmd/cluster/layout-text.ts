@@ -7,8 +7,8 @@ import {
 import { table } from '../../tools/terminal/show.ts';
 import { type ArbiterReport, arbiterReport, arbiterText, arbiterWarnings } from './arbiter-text.ts';
 
-/** A unit's servers and zones, as commands show them. */
-export interface UnitServers {
+/** A unit's servers and zones, and its part in the load, as commands show them. */
+export interface UnitServers extends Pick<UnitPlacement, 'isSpare' | 'transferShare'> {
   /** Ids of the servers assigned to the unit, or null if it is on all servers. */
   readonly serverIds: readonly number[] | null;
   /** The zones to which the unit is restricted. Empty if any zone will do. */
@@ -35,8 +35,24 @@ export interface LayoutReport {
 }
 
 export function unitServersOf(placement: UnitPlacement): UnitServers {
-  const { isPlaced, servers, zones, isMoving, goal } = placement;
-  return { serverIds: isPlaced ? servers : null, zones, movingTo: isMoving ? goal : null };
+  const { isPlaced, servers, zones, isMoving, goal, isSpare, transferShare } = placement;
+  const movingTo = isMoving ? goal : null;
+  return { serverIds: isPlaced ? servers : null, zones, movingTo, isSpare, transferShare };
+}
+
+/** Formats the sum of the units' shares of all transfers, as a percentage. */
+export function shareText(units: readonly Pick<UnitPlacement, 'transferShare'>[]): string {
+  return `${(100 * units.reduce((sum, unit) => sum + unit.transferShare, 0)).toFixed(1)}%`;
+}
+
+/** Returns the `status` line that names the spare units and their load, if the cluster has any. */
+export function spareLines({ units }: LayoutReport): string[] {
+  const spare = units.filter(({ isSpare }) => isSpare);
+  if (spare.length === 0) return [];
+  const ids = spare.map(({ id }) => id).join(', ');
+  return [
+    `spare units: ${ids}, with ${shareText(spare)} of the transfers since the servers started`,
+  ];
 }
 
 export function layoutReport(views: readonly Topology[]): LayoutReport {

@@ -24,7 +24,7 @@ import { timeText } from '../../tools/terminal/time.ts';
 import { archiveLines } from './archive-text.ts';
 import { withServers } from './connect.ts';
 import { forecastLines } from './forecast-text.ts';
-import { layoutLines, layoutReport } from './layout-text.ts';
+import { layoutLines, layoutReport, spareLines } from './layout-text.ts';
 import { outageText } from './outage.ts';
 import { NoServerError, OUTAGE_HINT } from './probe.ts';
 import { failureTexts, queryAll } from './query-servers.ts';
@@ -161,7 +161,7 @@ export function statusText(results: readonly TopologyResult[]): string {
   ];
   return [
     table(rows),
-    ...(layout === null ? [] : layoutLines(layout)),
+    ...(layout === null ? [] : [...layoutLines(layout), ...spareLines(layout)]),
     ...(topologies.length === 0 ? [] : promotionLines(topologies)),
     ...forecastLines(topologies),
     ...archiveLines(topologies),

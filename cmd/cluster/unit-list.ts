@@ -4,7 +4,7 @@ import { replicasOf, unitPlacements } from '../../tools/cluster/unit-placements.
 import { topologiesOf } from '../../tools/health/topology-result.ts';
 import { ageText, table, toJson } from '../../tools/terminal/show.ts';
 import type { ListFlags } from '../options/list.ts';
-import { type UnitServers, unitServersOf } from './layout-text.ts';
+import { shareText, type UnitServers, unitServersOf } from './layout-text.ts';
 import { failureTexts, queryAll, queryServer, viewsOf } from './query-servers.ts';
 import type { ServersFlags } from './servers-flags.ts';
 
@@ -102,6 +102,7 @@ export function unitRows(
 
 export function unitTable(units: readonly UnitListRow[]): string {
   const anyPlaced = units.some(({ serverIds }) => serverIds !== null);
+  const anySpare = units.some(({ isSpare }) => isSpare);
   const rows = units.map((unit) => [
     `${unit.id}`,
     unit.leader === null ? 'none' : `${unit.leader.serverId} ${unit.leader.zone}`,
@@ -110,6 +111,7 @@ export function unitTable(units: readonly UnitListRow[]): string {
     `${unit.waiting}`,
     `${unit.openCrossings}`,
     unit.openCrossings === 0 ? '' : ageText(unit.oldestCrossingAgeMs),
+    ...(anySpare ? [unit.isSpare ? 'spare' : 'busy', shareText([unit])] : []),
     ...(anyPlaced ? [placementText(unit)] : []),
   ]);
   const header = [
@@ -120,6 +122,7 @@ export function unitTable(units: readonly UnitListRow[]): string {
     'waiting',
     'crossings',
     'oldest',
+    ...(anySpare ? ['kind', 'share'] : []),
     ...(anyPlaced ? ['servers'] : []),
   ];
   return table([header, ...rows]);

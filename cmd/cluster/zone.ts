@@ -9,6 +9,7 @@ import type { ListFlags } from '../options/list.ts';
 import { asList } from '../options/list.ts';
 import { type ChangeFlags, changingLayout, withChange } from './change.ts';
 import { type ConnectionFlags, withClient, withConnection, withServers } from './connect.ts';
+import { shareText } from './layout-text.ts';
 import { getViews } from './query-servers.ts';
 import type { ServersFlags } from './servers-flags.ts';
 import { watchCluster } from './watch-cluster.ts';
@@ -126,21 +127,32 @@ async function printZones(flags: ServersFlags & ListFlags): Promise<void> {
   const zones = state.registry.zones.map(({ name, city, leaderWeight, drained }) => {
     const serverIds = zoneServers(state.registry, name);
     const held = state.units.filter(({ holders }) => holders.some((id) => serverIds.includes(id)));
-    const units = { holds: held.length, leads: unitsLedIn(state, name) };
+    const led = held.filter(({ latest }) => serverIds.includes(latest?.leaderServerId ?? 0));
+    const units = {
+      holds: held.length,
+      leads: unitsLedIn(state, name),
+      leadsSpare: led.filter(({ isSpare }) => isSpare).length,
+      transferShare: led.reduce((sum, { transferShare }) => sum + transferShare, 0),
+    };
     return { zone: name, city, leaderWeight, drained, serverIds, ...units };
   });
   if (flags.jsonl) {
     for (const zone of zones) console.log(toJson(zone));
     return;
   }
-  const rows = zones.map(({ zone, city, leaderWeight, drained, serverIds, holds, leads }) => [
-    zone,
-    city || '?',
-    `${leaderWeight}${drained ? ', drained' : ''}`,
-    serverIds.join(' ') || 'none',
-    `${holds}`,
-    `${leads}`,
-  ]);
+  const anySpare = state.units.some(({ isSpare }) => isSpare);
+  const rows = zones.map(
+    ({ zone, city, leaderWeight, drained, serverIds, holds, leads, ...load }) => [
+      zone,
+      city || '?',
+      `${leaderWeight}${drained ? ', drained' : ''}`,
+      serverIds.join(' ') || 'none',
+      `${holds}`,
+      `${leads}`,
+      ...(anySpare ? [`${load.leadsSpare}`, shareText([load])] : []),
+    ],
+  );
   const header = ['zone', 'city', 'leader weight', 'servers', 'holds units', 'leads'];
+  if (anySpare) header.push('of those spare', 'share of transfers');
   printOut(flags, { zones }, table([header, ...rows]));
 }

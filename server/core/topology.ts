@@ -178,12 +178,14 @@ export function slotOwners(units: number, spareUnits = 0): Uint16Array {
   return owners;
 }
 
-/**
- * Returns the number of spare units, given each unit's number of hash slots. A spare unit has 1
- * slot, and any other unit at least 4.
- */
+/** Whether a unit with this number of hash slots is spare. Any other unit has at least 4. */
+export function isSpareUnit(slotCount: number): boolean {
+  return slotCount === 1;
+}
+
+/** Returns the number of spare units, given each unit's number of hash slots. */
 export function spareUnitsAmong(slotCounts: readonly number[]): number {
-  return slotCounts.filter((count) => count === 1).length;
+  return slotCounts.filter(isSpareUnit).length;
 }
 
 /** The part of a topology that determines which servers hold and lead a unit. */

@@ -2,10 +2,11 @@ import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, onTestFinished, test } from 'vitest';
-import { accountId, type EvenkeelClient, id, partyFor } from '../../client/index.ts';
+import { accountId, type EvenkeelClient, id, partyFor, unitOfAccount } from '../../client/index.ts';
 import { ZONES } from '../../live/cluster/cluster-plan.ts';
 import { until } from '../../live/until.ts';
 import { configFileOf, readCluster } from '../../tools/local/cluster-folder.ts';
+import { newBank } from '../bank-setup.ts';
 import { connect, startCluster } from './support/cluster.ts';
 import { Command, run } from './support/command.ts';
 import { tempFolder } from './support/defer.ts';
@@ -107,6 +108,25 @@ test(
     ending.abort();
     await Promise.all(load);
     expect(customers.failures).toEqual([]);
+    expect(await evenkeel('status', servers)).toMatch(/spare units: 2, 3, with \d+\.\d% of the/);
+    expect(await evenkeel('unit', 'list', servers)).toMatch(
+      /^1 .* busy .*\n2 .* spare .*\n3 .* spare +0\.0%/m,
+    );
+    const { zones } = JSON.parse(await evenkeel('zone', 'list', '--json', servers));
+    const total = (key: string) =>
+      zones.reduce((sum: number, zone: Record<string, number>) => sum + zone[key]!, 0);
+    expect([total('leadsSpare'), total('transferShare')]).toEqual([2, expect.closeTo(1)]);
+
+    const inBank = [servers, '--ledger=7001', '--json'];
+    await newBank(client, 7001);
+    const opened = JSON.parse(await evenkeel('account', 'open', '4711', '--unit=2', ...inBank));
+    expect(BigInt(opened.customer)).toBe(partyFor(units, 2, 4711n));
+    const line = ['--product=1', '--limit=10', '--unit=2', ...inBank];
+    for (const borrower of [['4711'], []]) {
+      const loan = JSON.parse(await evenkeel('loan', 'open', ...borrower, ...line));
+      expect(unitOfAccount(units, BigInt(loan.currentAccountId))).toBe(2);
+      expect(loan.currentAccountId === opened.accountId).toBe(borrower.length > 0);
+    }
     for (const { address, folder } of joiners) {
       await customers.expectBalancesAt(connect(onTestFinished, [address]));
       const books = readdirSync(join(folder, 'data/books')).filter((name) =>

@@ -1,4 +1,5 @@
 import type { Topology, TopologyUnit } from '../../client/index.ts';
+import { isSpareUnit } from '../../server/core/topology.ts';
 
 /**
  * Maximum lag, in log entries behind the commit index, at which a replica counts as caught up. A
@@ -12,6 +13,12 @@ const LAG_ENTRIES_MAX = 64;
  */
 export interface UnitPlacement {
   readonly id: number;
+  readonly isSpare: boolean;
+  /**
+   * The unit's fraction of all transfers that the responding servers have led since they started. 0
+   * if there were none.
+   */
+  readonly transferShare: number;
   /** Whether the unit has an explicit placement. Without one it is on all servers. */
   readonly isPlaced: boolean;
   /** Ids of the servers that the cluster's metadata currently assigns to the unit. */
@@ -53,7 +60,11 @@ export function registryViewOf(views: readonly Topology[]): Topology {
 export function unitPlacements(views: readonly Topology[]): UnitPlacement[] {
   const { units, servers: members, keepers } = registryViewOf(views);
   const all = members.map(({ id }) => id);
-  return units.map(({ id, placement }) => {
+  const led = new Map<number, number>();
+  for (const { id, transfersLed } of views.flatMap((view) => view.units))
+    led.set(id, (led.get(id) ?? 0) + transfersLed);
+  const allLed = led.values().reduce((sum, count) => sum + count, 0);
+  return units.map(({ id, placement, slotCount }) => {
     const { servers = all, zones = [], before = [], goal = [] } = placement ?? {};
     const replicas = replicasOf(views, id);
     const latest = replicas[0]?.unit;
@@ -61,6 +72,8 @@ export function unitPlacements(views: readonly Topology[]): UnitPlacement[] {
       role !== 'none' && latest!.commitIndex - appliedIndex <= LAG_ENTRIES_MAX;
     return {
       id,
+      isSpare: isSpareUnit(slotCount),
+      transferShare: allLed > 0 ? led.get(id)! / allLed : 0,
       isPlaced: placement !== undefined,
       servers,
       goal: goal.length > 0 ? goal : servers,

@@ -5,6 +5,7 @@ import {
 } from '../../../proto/evenkeel/v1/cluster_pb.ts';
 import type { ReplicaMetrics, ServerMetrics } from '../../console/wire/metrics.ts';
 import { HEARD_MS } from '../../core/limits.ts';
+import { spareUnitsAmong } from '../../core/topology.ts';
 import type { LedgerUnit } from '../../core/unit/unit.ts';
 import { endingSoon } from '../../system/tls/expiry.ts';
 import type { MetricSources as Scraped } from '../metrics/metrics.ts';
@@ -66,6 +67,7 @@ export function liveMetrics(
       formers: promotion.formers.map(({ clusterId }) => ({ clusterId })),
     },
     unitCount: topology.units.length,
+    spareUnits: spareUnitsAmong(topology.units.map(({ slotCount }) => slotCount)),
     replicas: replicasOf(sources),
     voters: topology.units.map(({ hasCopy, voters, standbys, placement }) =>
       hasCopy ? voters.filter((id) => !standbys.includes(id)) : (placement?.servers ?? []),

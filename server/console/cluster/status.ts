@@ -37,6 +37,7 @@ export interface ZoneStatus extends ZoneMetrics {
  */
 export interface UnitStatus {
   readonly id: number;
+  readonly isSpare: boolean;
   /**
    * The leader's server id: 0 if there is no leader, and null if no server with a replica answers.
    */
@@ -162,6 +163,7 @@ function unitOf(
     standstills: new Map(
       replicas.flatMap(({ server, standstill }) => (standstill ? [[server, standstill]] : [])),
     ),
+    isSpare: id > registry.unitCount - (registry.spareUnits ?? 0),
     isEmpty:
       replicas.some((replica) => replica.hasAccounts === false) &&
       !replicas.some((replica) => replica.hasAccounts),

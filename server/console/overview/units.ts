@@ -48,7 +48,10 @@ export function UnitsTable(props: Props): Markup {
     { name: 'Signed by servers', cell: ofCheckpoint(signedText) },
   ];
   const columns: Column<UnitStatus>[] = [
-    { name: 'Unit', cell: ({ id }) => id },
+    {
+      name: 'Unit',
+      cell: ({ id, isSpare }) => (isSpare ? html`${id} ${badge('quiet', 'spare')}` : id),
+    },
     { name: 'Leader', cell: (unit) => leaderText(unit, picture) },
     count('Term', (unit) => unit.term),
     count('Transfers/s', (unit) => unit.transfersPerSecond),

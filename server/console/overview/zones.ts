@@ -20,6 +20,7 @@ export function stateBadge({ state }: ServerStatus): Markup {
 /** Draws each zone with its servers, and on each server the units that it replicates and leads. */
 export function zonesSection(picture: ClusterStatus, format: Formatter): Markup {
   const isDense = picture.units.length > NUMBERED_UNITS_MAX;
+  const spare = picture.units.filter(({ isSpare }) => isSpare).map(({ id }) => id);
   return html`<section aria-label="Zones">
     <div class="section-head">
       <h2>Zones</h2>
@@ -30,6 +31,7 @@ export function zonesSection(picture: ClusterStatus, format: Formatter): Markup 
     <div class="zones ${isDense ? 'dense' : ''}">
       ${picture.zones.map((zone) => zoneCard(zone, isDense, format))}
     </div>
+    ${spare.length > 0 && html`<p class="quiet">${`Spare, and nearly empty until new customers are opened there: ${unitsText(spare)}.`}</p>`}
   </section>`;
 }
 

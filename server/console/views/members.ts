@@ -60,6 +60,7 @@ export function membersView(
           predecessor === undefined ? null : html`<span class="id">${predecessor}</span>`,
         ],
         ['Units', unitCount],
+        ['Of those spare', registry.spareUnits || null],
         ['A commit survives', `the loss of one ${survives}`],
         [
           'Full replicas (keepers)',

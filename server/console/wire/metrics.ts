@@ -48,6 +48,8 @@ export interface ServerMetrics {
   readonly hasAuditLog: boolean;
   readonly troubles: readonly string[];
   readonly unitCount: number;
+  /** Number of spare units, which are the last ones. Older releases omit it. */
+  readonly spareUnits?: number | undefined;
   readonly replicas: readonly ReplicaMetrics[];
   /** The ids of each unit's voting servers, at index `unit - 1`. Older releases omit it. */
   readonly voters?: readonly (readonly number[])[] | undefined;
