@@ -42,7 +42,7 @@ const UNIT = 1;
  * `residentTransfersMax`.
  */
 const RESIDENT_TRANSFERS_MAX = 131_072;
-const ID_FILTER = { bytesMax: 64 << 20, windowIds: 65_536 };
+const ID_FILTER = { bytesMax: () => 64 << 20, windowIds: 65_536 };
 /** Untimed batches at the start, during which V8 may still be compiling. */
 const WARM_UP_BATCHES = 40;
 const BATCHES_PER_WRITE_BACK = 4;

@@ -7,7 +7,7 @@ import { emptyImage } from './write-batch.ts';
 const OPTIONS = {
   unit: 1,
   residentTransfersMax: 0,
-  idFilter: { bytesMax: 0, windowIds: 64 },
+  idFilter: { bytesMax: () => 0, windowIds: 64 },
   hashSeed: 0,
 };
 

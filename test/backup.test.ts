@@ -237,7 +237,7 @@ describe(`a restored cluster (seed ${seed})`, () => {
     const machines = UNITS.map((unit) => {
       const reader = new BooksReader(booksFile(join(into, 'data', 'books'), unit));
       onTestFinished(() => reader.close());
-      const idFilter = { bytesMax: 0, windowIds: 1_024 };
+      const idFilter = { bytesMax: () => 0, windowIds: 1_024 };
       return Machine.load(
         { unit, hashSeed: 1, residentTransfersMax: 1_024, idFilter },
         reader.image(),

@@ -38,7 +38,7 @@ const { OpenRowWord, RECORD_WORDS, EVENTS_PER_REQUEST_MAX: BATCH } = layout;
 const UNITS = 4;
 const SEAL_NS = 600_000_000_000n;
 const SLOTS = slotOwners(UNITS);
-const ID_FILTER = { bytesMax: 64 << 20, windowIds: 65_536 };
+const ID_FILTER = { bytesMax: () => 64 << 20, windowIds: 65_536 };
 
 const folder = mkdtempSync(join(tmpdir(), 'evenkeel-measure-'));
 const hasher = new Hasher();

@@ -54,7 +54,7 @@ const NO_CROSSINGS: CrossingRows = { channels: NO_WORDS, opened: NO_WORDS, decis
  * Options for the ledger state during a restore. They turn off the cache and the Bloom filter of
  * transfer ids, because a restore makes no duplicate checks.
  */
-const NO_IDS = { residentTransfersMax: 0, idFilter: { bytesMax: 0, windowIds: 1 } };
+const NO_IDS = { residentTransfersMax: 0, idFilter: { bytesMax: () => 0, windowIds: 1 } };
 
 /**
  * The starting point of a restore from a base (full) backup: the unit's state at the snapshot that

@@ -103,7 +103,7 @@ function timesByAccount(rows: readonly Uint32Array[]): Map<bigint, bigint[]> {
 }
 const unitClearing = 2n ** 128n - 2n ** 64n + ((1n << 32n) | (2n << 16n) | 1n);
 
-const ID_FILTER = { bytesMax: 1_024, windowIds: 1_000 };
+const ID_FILTER = { bytesMax: () => 1_024, windowIds: 1_000 };
 
 describe('books fed with write batches', () => {
   it('hold the same as memory over thousands of rows, however little memory keeps', () => {

@@ -46,7 +46,7 @@ function waiting(
     opened[at + OpenRowWord.record + TransferWord.creditAccountId] = elsewhere;
   }
   const image = { ...emptyImage(1), slots: dealtSlots(3), channels, opened };
-  const idFilter = { bytesMax: 256, windowIds: 20 };
+  const idFilter = { bytesMax: () => 256, windowIds: 20 };
   const options = { unit: 1, residentTransfersMax: 100, idFilter, hashSeed: 1 };
   const machine = Machine.load(options, image);
   return (command) => {

@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { EvictedIds } from './evicted.ts';
 
 function afterAsking(doubts: readonly boolean[]): EvictedIds {
-  const left = new EvictedIds(7, { bytesMax: 1_024, windowIds: 64 });
+  const left = new EvictedIds(7, { bytesMax: () => 1_024, windowIds: 64 });
   for (const isInDoubt of doubts) left.countCheck(isInDoubt);
   return left;
 }
@@ -25,7 +25,7 @@ const wordsOf = (ids: readonly bigint[]): Uint32Array =>
 class Unit {
   readonly #books: bigint[] = [];
   #leftCount = 0;
-  #left = new EvictedIds(1, { bytesMax: 1_024, windowIds: 256 });
+  #left = new EvictedIds(1, { bytesMax: () => 1_024, windowIds: 256 });
 
   /** Gives whether the id had to be looked up. */
   book(id: bigint): boolean {
@@ -45,7 +45,7 @@ class Unit {
   }
 
   restart(): void {
-    this.#left = new EvictedIds(2, { bytesMax: 1_024, windowIds: 256 });
+    this.#left = new EvictedIds(2, { bytesMax: () => 1_024, windowIds: 256 });
     this.#left.load(wordsOf([this.#books.reduce((a, b) => (a > b ? a : b))]));
     this.#leftCount = this.#books.length;
   }
@@ -96,8 +96,20 @@ it('never takes an evicted id for new, while sources of ids come and go', () => 
   }
 });
 
+it('answers from the part of a filter that is filled, and asks the books again once it is dropped', () => {
+  const left = new EvictedIds(7, { bytesMax: () => 1_024, windowIds: 64 });
+  left.load(wordsOf([2n ** 100n]));
+  const mayContain = (id: bigint) => left.mayContain(wordsOf([id]), 0);
+  for (let id = 100n; id < 300n; id++) left.countCheck(mayContain(id));
+  left.fill(new Uint32Array(0)); // the probe for a gap
+  left.fill(wordsOf([105n, 110n]));
+  expect([105n, 107n, 110n, 111n].map(mayContain)).toEqual([true, false, true, true]);
+  left.dropFilter();
+  expect([left.bytes, mayContain(107n)]).toEqual([0, true]);
+});
+
 it('changes no answer while the ids of an entry are checked', () => {
-  const left = new EvictedIds(7, { bytesMax: 1_024, windowIds: 64 });
+  const left = new EvictedIds(7, { bytesMax: () => 1_024, windowIds: 64 });
   left.load(wordsOf([2n ** 100n]));
   const ask = (first: bigint): void => {
     for (let id = first; id < first + 200n; id++)

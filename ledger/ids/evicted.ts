@@ -4,10 +4,10 @@ import { IdGaps, isFarAbove } from './gaps.ts';
 
 export interface IdFilterOptions {
   /**
-   * Memory limit of the Bloom filter of transfer ids that were evicted from memory. Beyond it, more
-   * ids are looked up on disk.
+   * Returns the current memory limit of the Bloom filter of transfer ids that were evicted from
+   * memory. Beyond it, more ids are looked up on disk.
    */
-  readonly bytesMax: number;
+  readonly bytesMax: () => number;
   /**
    * Number of duplicate checks of transfer ids over which disk lookups are counted. If more than 1
    * in 16 of them need the disk, a Bloom filter of the evicted ids is built to avoid that.
@@ -132,8 +132,17 @@ export class EvictedIds {
     if (!this.#some || greater(id, at, this.#max, 0) || this.#gaps.has(id, at)) return false;
     copy(id, at, this.#samples, (this.#sampled++ % SAMPLES) * 4);
     const range = this.#range;
-    if (range === null || range.filledTo !== null || !isIn(range, id, at)) return true;
+    if (range === null || !isIn(range, id, at)) return true;
+    if (range.filledTo !== null && greater(id, at, range.filledTo, 0)) return true;
     return range.filter.mayContain(id, at);
+  }
+
+  /**
+   * Frees the Bloom filter. Another is built if look-ups become frequent. Don't call it while a Raft
+   * entry is being applied.
+   */
+  dropFilter(): void {
+    this.#range = null;
   }
 
   /**

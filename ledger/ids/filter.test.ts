@@ -27,7 +27,7 @@ describe('the Bloom filter of evicted ids', () => {
         fc.integer({ min: 0, max: 4_096 }),
         fc.array(words, { minLength: 1, maxLength: 300 }),
         (seed, bytesMax, ids) => {
-          const filter = new IdFilter(seed, bytesMax);
+          const filter = new IdFilter(seed, () => bytesMax);
           for (const id of ids) filter.add(Uint32Array.from(id), 0);
           return ids.every((id) => filter.mayContain(Uint32Array.of(9, ...id), 1));
         },
@@ -36,13 +36,13 @@ describe('the Bloom filter of evicted ids', () => {
   });
 
   it('holds nothing at first', () => {
-    const filter = new IdFilter(1, MIB);
+    const filter = new IdFilter(1, () => MIB);
     expect(maybes(filter, 0, 100, 0)).toBe(0);
     expect(filter.bytes).toBe(0);
   });
 
   it.each([0, 1, 2, 3])('has few false positives if ids differ only in word %i', (word) => {
-    const filter = new IdFilter(7, 2 * MIB);
+    const filter = new IdFilter(7, () => 2 * MIB);
     const count = 400_000;
     for (let n = 0; n < count; n += 1) filter.add(idAt(n, word), 0);
     expect(maybes(filter, 0, count, word)).toBe(count);
@@ -51,18 +51,29 @@ describe('the Bloom filter of evicted ids', () => {
   });
 
   it('grows by layers up to its maximum and never past it', () => {
-    const filter = new IdFilter(3, 3 * MIB);
+    const filter = new IdFilter(3, () => 3 * MIB);
     const sizes = new Set<number>();
     for (let n = 0; n < 2_000_000; n += 1) {
       filter.add(idAt(n, 1), 0);
       sizes.add(filter.bytes);
     }
-    expect([...sizes]).toEqual([64 * 1_024, 320 * 1_024, 1_344 * 1_024, 3 * MIB]);
+    expect([...sizes]).toEqual([64, 320, 1_344, 2_640].map((kib) => kib * 1_024));
     expect(maybes(filter, 0, 2_000_000, 1)).toBe(2_000_000);
   });
 
+  it('grows again once memory is free', () => {
+    let bytesMax = 100_000;
+    const filter = new IdFilter(3, () => bytesMax);
+    for (let n = 0; n < 50_000; n += 1) filter.add(idAt(n, 1), 0);
+    expect([filter.bytes, filter.isOverfull]).toEqual([64 * 1_024, true]);
+    bytesMax = MIB;
+    for (let n = 50_000; n < 60_000; n += 1) filter.add(idAt(n, 1), 0);
+    expect([filter.bytes, filter.isOverfull]).toEqual([320 * 1_024, false]);
+    expect(maybes(filter, 0, 60_000, 1)).toBe(60_000);
+  });
+
   it('answers maybe for every id if it has no memory at all', () => {
-    const filter = new IdFilter(3, 31);
+    const filter = new IdFilter(3, () => 31);
     expect(filter.mayContain(idAt(1, 0), 0)).toBe(false);
     filter.add(idAt(1, 0), 0);
     expect(filter.bytes).toBe(0);
@@ -70,7 +81,7 @@ describe('the Bloom filter of evicted ids', () => {
   });
 
   it('has other false positives under another seed, so that none can be chosen', () => {
-    const [one, two] = [new IdFilter(1, 1_024), new IdFilter(2, 1_024)];
+    const [one, two] = [new IdFilter(1, () => 1_400), new IdFilter(2, () => 1_400)];
     for (let n = 0; n < 1_500; n += 1) {
       one.add(idAt(n, 0), 0);
       two.add(idAt(n, 0), 0);

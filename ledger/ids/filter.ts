@@ -15,6 +15,10 @@ const FIRST_LAYER_BYTES = 64 * 1_024;
  * initial memory small.
  */
 const GROWTH = 4;
+/** Fraction of the free memory that one layer may take. The rest is left for other units' filters. */
+const LAYER_SHARE_MAX = 3 / 4;
+/** Number of ids after which a filter that could not grow tries again. */
+const RETRY_IDS = 4_096;
 /** Odd multipliers, one per word of a block, which derive different bits from the same hash. */
 const SALTS = Uint32Array.of(
   0x47b6_137b,
@@ -29,24 +33,25 @@ const SALTS = Uint32Array.of(
 
 /**
  * A scalable Bloom filter of the transfer ids that were evicted from memory. When its last layer is
- * full it adds a larger one, which copies nothing and so never pauses. At `bytesMax` it stops
- * growing, and further ids only raise the false-positive rate.
+ * full it adds a larger one, which copies nothing and so never pauses. Without memory for
+ * another layer, further ids only raise the false-positive rate.
  */
 export class IdFilter {
   readonly #seed: number;
-  readonly #bytesMax: number;
+  readonly #bytesMax: () => number;
   /** The Bloom filter's layers, oldest first. New ids go into the last. */
   readonly #layers: Uint32Array[] = [];
   /** Number of ids that the last layer can still take before a new layer is needed. */
   #free = 0;
   #bytes = 0;
+  #isOverfull = false;
   /**
    * True if an id was added while there was no memory for even one block. Every query then returns
    * "maybe".
    */
   #blind = false;
 
-  constructor(hashSeed: number, bytesMax: number) {
+  constructor(hashSeed: number, bytesMax: () => number) {
     this.#seed = hashSeed | 0;
     this.#bytesMax = bytesMax;
   }
@@ -59,12 +64,12 @@ export class IdFilter {
    * Whether the filter is full and can't grow, so that further ids raise its false-positive rate.
    */
   get isOverfull(): boolean {
-    return this.#free === 0 && this.#bytesMax - this.#bytes < BLOCK_BYTES;
+    return this.#isOverfull;
   }
 
   add(words: Uint32Array, at: number): void {
     if (this.#free === 0) this.#grow();
-    else this.#free -= 1;
+    this.#free -= 1;
     const layer = this.#layers.at(-1);
     if (layer === undefined) {
       this.#blind = true;
@@ -91,20 +96,17 @@ export class IdFilter {
   }
 
   #grow(): void {
-    const left = this.#bytesMax - this.#bytes;
-    const wanted = this.#layers.length === 0 ? FIRST_LAYER_BYTES : this.#lastBytes * GROWTH;
-    // The final layer takes all remaining memory, because a small layer after it would soon be
-    // overfull.
-    const bytes = left < wanted * 2 ? left : wanted;
-    const blocks = Math.floor(bytes / BLOCK_BYTES);
-    if (blocks === 0) return;
+    const lastBytes = this.#layers.at(-1)?.byteLength ?? 0;
+    const allowed = (this.#bytesMax() - this.#bytes) * LAYER_SHARE_MAX;
+    const blocks = Math.floor(
+      Math.min(lastBytes * GROWTH || FIRST_LAYER_BYTES, allowed) / BLOCK_BYTES,
+    );
+    // The last layer takes all further ids, so it must be the largest.
+    this.#isOverfull = blocks * BLOCK_BYTES < Math.max(lastBytes, BLOCK_BYTES);
+    this.#free = this.#isOverfull ? RETRY_IDS : blocks * IDS_PER_BLOCK;
+    if (this.#isOverfull) return;
     this.#layers.push(new Uint32Array(blocks * BLOCK_WORDS));
     this.#bytes += blocks * BLOCK_BYTES;
-    this.#free = blocks * IDS_PER_BLOCK - 1;
-  }
-
-  get #lastBytes(): number {
-    return this.#layers.at(-1)?.byteLength ?? 0;
   }
 }
 

@@ -11,7 +11,12 @@ const NUMBERS = Array.from({ length: 300 }, (_, i) => i + 1);
  * have rows.
  */
 function filled(residentMax: number): KnownIds {
-  const ids = new KnownIds(7, residentMax, { bytesMax: 1 << 16, windowIds: 64 }, new OpenPool());
+  const ids = new KnownIds(
+    7,
+    residentMax,
+    { bytesMax: () => 1 << 16, windowIds: 64 },
+    new OpenPool(),
+  );
   for (const number of NUMBERS) {
     if (number % 70 === 0) {
       ids.markFailed(idOf(number), 0, number, 0);

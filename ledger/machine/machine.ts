@@ -571,6 +571,14 @@ export class Machine {
     this.#state.ids.evicted.fill(ids);
   }
 
+  get idFilterBytes(): number {
+    return this.#state.ids.evicted.bytes;
+  }
+
+  dropIdFilter(): void {
+    this.#state.ids.evicted.dropFilter();
+  }
+
   get residentBytes(): number {
     const { accounts, ids, channels, earmarks, timeouts, requested, seals } = this.#state;
     const rare = timeouts.bytes + requested.bytes + seals.bytes;

@@ -219,7 +219,7 @@ export class UnitUnderTest {
 
   #load(books: MemoryBooks, residentTransfersMax: number, hashSeed: number): Machine {
     // The filter is small, so that it is made, filled and left full within a run.
-    const idFilter = { bytesMax: 256, windowIds: 20 };
+    const idFilter = { bytesMax: () => 256, windowIds: 20 };
     const options = { unit: this.unit, residentTransfersMax, idFilter, hashSeed };
     return Machine.load(options, books.image());
   }

@@ -174,11 +174,6 @@ export const EXPIRE_ITEMS_MAX = 256;
  */
 export const LEDGERS_MAX = 4_096;
 /**
- * Maximum memory of a unit's filter of existing transfer ids, which saves look-ups in SQLite. The
- * filter is built only once ids arrive that don't ascend with time.
- */
-export const ID_FILTER_BYTES_MAX = 64 << 20;
-/**
  * A unit builds an in-memory filter of existing transfer ids if too many of its duplicate checks
  * have to query SQLite. It measures that over windows of this many ids.
  */

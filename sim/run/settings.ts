@@ -78,6 +78,7 @@ function sizesOf(plan: RunPlan): Partial<ServerOptions> {
   return {
     residentTransfersMax: random.pick([0, 8, 64, 512]),
     idFilterWindow: 64,
+    idFilterBytes: 256 << (4 * (seed % 4)),
     copyPartRows: seed % 2 === 0 ? 64 : 16,
     segmentBytes: (16 << 10) << random.below(6),
     logCacheBytes: (4 << 10) << random.below(8),

@@ -33,6 +33,12 @@ export interface MetricSources {
   readonly corruptions: Readonly<Record<string, number>>;
   /** When the background integrity check last finished for each unit. Empty if the check is off. */
   readonly checks: readonly { readonly unit: number; readonly checkedMs: number }[];
+  /** Each replica's look-ups of transfer ids on disk, and the size of the filter that saves them. */
+  readonly idChecks: readonly {
+    readonly unit: number;
+    readonly lookUps: number;
+    readonly filterBytes: number;
+  }[];
   readonly latency: Latency;
   /** The institutions' backlog of business days. Only the cluster registry's leader reports it. */
   readonly backlog?: BacklogReport | null;
@@ -116,6 +122,18 @@ export const METRICS = {
     type: 'counter',
     help: "Transfers that this server has applied as the unit's leader, including rejected ones.",
     ...perUnit(({ transfersLed }) => transfersLed),
+  },
+  evenkeel_unit_id_lookups_total: {
+    type: 'counter',
+    help: 'Transfer ids that this replica has had to look up in its books before applying an entry.',
+    label: 'unit',
+    samples: ({ idChecks }) => idChecks.map(({ unit, lookUps }) => [lookUps, unit]),
+  },
+  evenkeel_unit_id_filter_bytes: {
+    type: 'gauge',
+    help: "Memory of this replica's Bloom filter of transfer ids, which saves those look-ups. 0 while ids ascend.",
+    label: 'unit',
+    samples: ({ idChecks }) => idChecks.map(({ unit, filterBytes }) => [filterBytes, unit]),
   },
   evenkeel_unit_unanswered_requests: {
     type: 'gauge',

@@ -109,7 +109,7 @@ export class Replica {
   #open(): void {
     this.writer = new BooksWriter(this.file, 1);
     this.reader = new BooksReader(this.file);
-    const idFilter = { bytesMax: 0, windowIds: 1 };
+    const idFilter = { bytesMax: () => 0, windowIds: 1 };
     const options = { unit: 1, hashSeed: 1, residentTransfersMax: this.#resident, idFilter };
     this.machine = Machine.load(options, this.reader.image());
   }

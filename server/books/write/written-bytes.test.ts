@@ -35,7 +35,7 @@ class Unit {
     {
       unit: 1,
       residentTransfersMax: 1_000,
-      idFilter: { bytesMax: 1 << 20, windowIds: 65_536 },
+      idFilter: { bytesMax: () => 1 << 20, windowIds: 65_536 },
       hashSeed: 7,
     },
     { ...emptyImage(1), ruleVersion: RuleVersion.last },

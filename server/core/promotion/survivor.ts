@@ -48,7 +48,7 @@ export class StoppedUnit {
     this.log = log.unit(unit);
     this.#unpacker = unpacker;
     assertKnownRules(RELEASE.ruleVersion, image, this.log);
-    const idFilter = { bytesMax: 0, windowIds: ID_FILTER_WINDOW_IDS };
+    const idFilter = { bytesMax: () => 0, windowIds: ID_FILTER_WINDOW_IDS };
     const options = { unit, hashSeed: 1, residentTransfersMax: RESIDENT_TRANSFERS_MAX, idFilter };
     this.machine = Machine.load(options, image);
     this.commit = Math.max(commitOf(this.log), image.index);

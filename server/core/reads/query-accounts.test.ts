@@ -62,7 +62,7 @@ describe('a query of accounts', () => {
   });
 
   it.each([1, 999])('reads no more for one ledger than its accounts beside %i others', (others) => {
-    const idFilter = { bytesMax: 0, windowIds: 1 };
+    const idFilter = { bytesMax: () => 0, windowIds: 1 };
     const machine = Machine.load(
       { unit: 1, hashSeed: 1, residentTransfersMax: 1, idFilter },
       emptyImage(1),

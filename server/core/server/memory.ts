@@ -4,7 +4,7 @@ import type { Machine } from '../../../ledger/machine/machine.ts';
  * Estimated RAM per account, in the ledger's state machine and the audit log together. Used to
  * compute how many accounts a server can hold.
  */
-const ACCOUNT_BYTES = 550;
+export const ACCOUNT_BYTES = 550;
 /**
  * Extra RAM per account while a replica archives old transfers. To summarize them, it temporarily
  * holds a second copy of its audit log's state.

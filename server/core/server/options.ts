@@ -44,6 +44,8 @@ export interface ServerOptions {
   readonly diskReserveBytes: number;
   /** Number of accounts that fit in this server's memory (memory.ts). The default is no limit. */
   readonly accountsMax?: number;
+  /** Memory for the Bloom filters of transfer ids of all units together. The default is 64 MiB. */
+  readonly idFilterBytes?: number;
   readonly residentTransfersMax: number;
   /**
    * How long a Raft voter may be silent before it loses its vote until it returns, provided that

@@ -6,7 +6,7 @@ import {
   type Membership,
   type SnapshotMeta,
 } from '../../../consensus/types.ts';
-import type { LookUpResult } from '../../../ledger/ids/look-up.ts';
+import type { LookUpResult, MissingKeys } from '../../../ledger/ids/look-up.ts';
 import {
   type EntryResults,
   Machine,
@@ -84,8 +84,8 @@ export function applyToMachine(
   books: Books,
   { index, term }: Entry,
   words: Uint32Array,
+  { ids, timestamps }: MissingKeys = machine.missing(words),
 ): EntryResults {
-  const { ids, timestamps } = machine.missing(words);
   const found = ids.length === 0 ? NONE_FOUND : books.lookUp(ids);
   const rows = timestamps.length === 0 ? NO_ROWS : books.rowsAt(timestamps);
   return machine.apply(index, term, words, found, rows);
@@ -107,6 +107,8 @@ export class AppliedState implements StateMachine {
    * sets this.
    */
   isPaused = false;
+  /** Number of transfer ids that were looked up in SQLite before their entries were applied. */
+  idLookUps = 0;
   readonly #options: AppliedStateOptions;
   readonly #env: UnitEnvironment;
   readonly #log: Log;
@@ -218,7 +220,9 @@ export class AppliedState implements StateMachine {
     const words = this.#options.unpacker.wordsOf(entry.payload);
     const isNew = !this.#machine.initialised;
     this.#options.journal.applying(this.#machine, entry.index, words);
-    const results = applyToMachine(this.#machine, this.books, entry, words);
+    const missing = this.#machine.missing(words);
+    this.idLookUps += missing.ids.length / 4;
+    const results = applyToMachine(this.#machine, this.books, entry, words, missing);
     this.#options.journal.applied(this.#machine);
     if (isNew) this.#checkSlots(this.#machine);
     this.#env.applied?.(this.#unit, entry, results);

@@ -46,6 +46,11 @@ export function metricSourcesOf(
       other: otherCorruptions,
     },
     checks: config.limits.booksCheckMs > 0 ? checks : [],
+    idChecks: core.units.map(({ unit, idLookUps, machine }) => ({
+      unit,
+      lookUps: idLookUps,
+      filterBytes: machine.idFilterBytes,
+    })),
     audit: audit?.view ?? [],
     accessLog: access.accessLog,
     issuers: access.issuers?.all ?? [],

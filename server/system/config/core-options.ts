@@ -1,5 +1,6 @@
 import { totalmem } from 'node:os';
 import type { Release } from '../../core/release.ts';
+import { ID_FILTER_MEMORY_SHARE } from '../../core/server/id-filter-memory.ts';
 import { accountsMaxOf } from '../../core/server/memory.ts';
 import type { ServerOptions } from '../../core/server/server.ts';
 import type { ServerConfig } from './config.ts';
@@ -36,6 +37,7 @@ export function coreOptions(
     copyBytesPerSecond: limits.snapshotBytesPerSecond,
     diskReserveBytes: limits.diskReserveBytes,
     accountsMax: accountsMaxOf(memoryOf(config)),
+    idFilterBytes: memoryOf(config) * ID_FILTER_MEMORY_SHARE,
     residentTransfersMax: limits.residentTransfersMax,
   };
 }

@@ -64,7 +64,7 @@ export class DrivenUnit {
   constructor(books: Books) {
     this.books = books;
     const image = books.load();
-    const idFilter = { bytesMax: 1 << 16, windowIds: RESIDENT_MAX };
+    const idFilter = { bytesMax: () => 1 << 16, windowIds: RESIDENT_MAX };
     const options = { unit: UNIT, residentTransfersMax: RESIDENT_MAX, hashSeed: 7, idFilter };
     this.machine = Machine.load(options, image);
     const slots = Uint16Array.from({ length: SLOT_COUNT }, (_, slot) => 1 + (slot % 2));

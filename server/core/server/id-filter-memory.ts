@@ -1,0 +1,33 @@
+/**
+ * Divides a server's memory among its replicas' Bloom filters of transfer ids. A filter saves
+ * look-ups in SQLite, and is built only once ids arrive that don't ascend with time. It is a cache,
+ * so it yields to accounts.
+ */
+import type { Machine } from '../../../ledger/machine/machine.ts';
+import { ACCOUNT_BYTES, accountUsage } from './memory.ts';
+import type { ServerOptions } from './options.ts';
+
+/** Fraction of a server's memory that all filters together may take. */
+export const ID_FILTER_MEMORY_SHARE = 1 / 4;
+/** Bytes that the filters may take even if accounts fill the memory. */
+const ID_FILTER_BYTES_MIN = 64 << 20;
+
+type Limits = Pick<ServerOptions, 'accountsMax' | 'idFilterBytes'>;
+type Replicas = readonly {
+  readonly machine: Pick<Machine, 'accountCount' | 'idFilterBytes' | 'dropIdFilter'>;
+}[];
+
+/** Returns the bytes by which the filters may still grow. Negative if they have too much. */
+export function freeFilterBytes(replicas: Replicas, limits: Limits): number {
+  const { accounts, accountsMax } = accountUsage(replicas, limits.accountsMax ?? Infinity);
+  const unusedBytes = Math.max(ID_FILTER_BYTES_MIN, (accountsMax - accounts) * ACCOUNT_BYTES);
+  const budget = Math.min(limits.idFilterBytes ?? ID_FILTER_BYTES_MIN, unusedBytes);
+  return replicas.reduce((free, { machine }) => free - machine.idFilterBytes, budget);
+}
+
+/** Drops the largest filter if accounts need its memory. Its replica then builds a smaller one. */
+export function reclaimFilterMemory(replicas: Replicas, limits: Limits): void {
+  if (freeFilterBytes(replicas, limits) >= 0) return;
+  const machines = replicas.map(({ machine }) => machine);
+  machines.sort((a, b) => b.idFilterBytes - a.idFilterBytes)[0]!.dropIdFilter();
+}
