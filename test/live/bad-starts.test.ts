@@ -103,7 +103,7 @@ function startOthers(root: string, config: Config, forget?: 'forget server 1'): 
     expect(first).toMatch(/^[0-9a-f]{32}$/);
     if (forget !== undefined) {
       writeFileSync(known, JSON.stringify(others));
-      rmSync(join(dataDir, 'peer-logs.json'));
+      rmSync(join(dataDir, 'histories.json'));
     }
     start({ ...config, server: i + 2, dataDir });
   }
