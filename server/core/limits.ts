@@ -531,6 +531,11 @@ export const CAMPAIGN_REMOTE_MS = 100;
  * at the default interval.
  */
 export const ISOLATED_MS = 300;
+/**
+ * Time without an answer to its heartbeats after which a server considers itself cut off, although it
+ * hears other zones. That happens if it can't dial them, for example without DNS.
+ */
+export const UNANSWERED_MS = 1_500;
 
 /**
  * Maximum number of snapshots that a server sends at a time, and also of those that it receives.

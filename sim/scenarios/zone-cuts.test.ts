@@ -62,6 +62,27 @@ describe('zones that do not all reach each other', () => {
   );
 });
 
+describe('a server that hears the others, but reaches none', () => {
+  it('sends its clients away, until one answers again', () => {
+    const world = new World({ seed: 7, units: 2 });
+    const { network, scheduler } = world;
+    const cutOffAfter = (ms: number): boolean[] => {
+      for (let passed = 0; passed < ms; passed += 100) {
+        scheduler.run(scheduler.nowUs + 100 * MS_US);
+        for (const id of ALL) world.host(id).sendClientsAwayIfCutOff();
+      }
+      return ALL.map((id) => world.host(id).server!.isCutOff);
+    };
+    world.start();
+    network.cut(HZ1, HZ2);
+    expect(cutOffAfter(5_000)).toEqual([false, false, false]);
+    network.cut(HZ1, SH1);
+    expect(cutOffAfter(2_500)).toEqual([true, false, false]);
+    network.heal();
+    expect(cutOffAfter(1_000)).toEqual([false, false, false]);
+  });
+});
+
 describe('a zone that falls silent', () => {
   it.each([1, 2])(
     'C143 leaves its groups to the other zone of the city, all in time (seed %d)',

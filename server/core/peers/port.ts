@@ -2,7 +2,7 @@ import { invariant } from '../../../consensus/invariant.ts';
 import type { Message, ServerId } from '../../../consensus/types.ts';
 import type { Clock } from '../clock.ts';
 import { wallMs } from '../clock.ts';
-import { ISOLATED_MS, PEER_FRESH_MS } from '../limits.ts';
+import { ISOLATED_MS, PEER_FRESH_MS, UNANSWERED_MS } from '../limits.ts';
 import { type EnvelopeHeader, Envelopes, eachAck, eachBeat } from './envelopes.ts';
 import type {
   EnvelopeMessage,
@@ -51,6 +51,8 @@ export class PeerPort {
   readonly #envelopes: Envelopes;
   readonly #relay: Relay;
   #wasCutOff = false;
+  /** Monotonic time at which another zone was last seen to answer heartbeats, or of the first check. */
+  #answeredMs: number | null = null;
 
   constructor(options: PeerPortOptions) {
     const { self, clock, cluster, send, isInTouch } = options;
@@ -164,17 +166,26 @@ export class PeerPort {
   }
 
   /**
-   * Whether all other zones are silent, so that this server can neither commit nor reach a leader
+   * Whether all other zones are silent or don't hear this server, so that it can neither commit nor reach a leader
    * elsewhere. Call it every 100 ms. It returns true only on the second such call in a row, because
    * a stalled process must first read the messages that have arrived meanwhile.
    */
   isCutOff(): boolean {
-    const { self, cluster } = this.#options;
+    const { self, cluster, clock, isInTouch } = this.#options;
     const others = cluster.peers.filter((id) => cluster.zoneOf(id) !== cluster.zoneOf(self));
-    const isSilent = (id: ServerId) =>
-      this.liveness.silentMs(id) >= ISOLATED_MS + this.liveness.extraTimeoutMs(id);
+    const nowMs = clock.monotonicMs();
+    if (this.#answeredMs === null || others.length === 0 || others.some(isInTouch))
+      this.#answeredMs = nowMs;
+    const unansweredMs = nowMs - this.#answeredMs;
+    const isUnreachable = (id: ServerId) => {
+      const extraMs = this.liveness.extraTimeoutMs(id);
+      return (
+        this.liveness.silentMs(id) >= ISOLATED_MS + extraMs ||
+        unansweredMs >= UNANSWERED_MS + extraMs
+      );
+    };
     const wasCutOff = this.#wasCutOff;
-    this.#wasCutOff = others.length > 0 && others.every(isSilent);
+    this.#wasCutOff = others.length > 0 && others.every(isUnreachable);
     return wasCutOff && this.#wasCutOff;
   }
 }
