@@ -10,6 +10,8 @@ const SILENT_MS = 1_500;
 
 export const OUTAGE_HINT =
   'bring the servers back; if you cannot, read docs/operate/troubleshoot.md#most-servers-are-gone';
+const DNS_HINT =
+  'no name could be looked up: check the names, and read docs/operate/troubleshoot.md#dns-is-slow-or-fails';
 
 const HINTS: Readonly<Partial<Record<ClientErrorCode, string>>> = {
   unavailable: "'evenkeel unit list' shows which servers answer, and which units have a leader",
@@ -41,9 +43,12 @@ export class NoServerError extends FailedError {
   constructor(refusals: readonly ConnectFailure[]) {
     const where = refusals.map(({ address }) => address).join(', ');
     const why = [...new Set(refusals.map(({ error }) => error))].join(', ');
+    const isDns = refusals.every(({ error }) => /EAI_AGAIN|ENOTFOUND/.test(error));
     super(`no server is running at ${where} (${why})`, {
       code: 'unavailable',
-      hint: `start a cluster with 'evenkeel up', or name yours with --servers or EVENKEEL_SERVERS\nif the addresses are right, ${OUTAGE_HINT}`,
+      hint: isDns
+        ? DNS_HINT
+        : `start a cluster with 'evenkeel up', or name yours with --servers or EVENKEEL_SERVERS\nif the addresses are right, ${OUTAGE_HINT}`,
     });
     this.refusals = refusals;
   }
