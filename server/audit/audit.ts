@@ -1,6 +1,7 @@
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { EvenkeelError } from '../core/error.ts';
+import { quarantinedError } from '../core/history/history-guard.ts';
 import type { LogLine } from '../core/log-line.ts';
 import type { Server } from '../core/server/server.ts';
 import { zoneOfServer } from '../core/topology.ts';
@@ -440,6 +441,7 @@ export class Audit {
    * need minutes to build it.
    */
   #assertEpochs(): void {
+    if (this.#core.history.isQuarantined) throw quarantinedError();
     if (this.#holdsAll) {
       const isRepaired =
         (this.corruptions > 0 && this.#others().length > 0) ||

@@ -167,6 +167,16 @@ test('what no peer could protect is kept in quarantine, raises an alert, and is 
   expect(status).toContain('history_diverged');
   expect(status).not.toContain('corrupt');
   const later = await bank.pay(1, 3);
+  const reader = connect(
+    onTestFinished,
+    [2, 1, 3].map((id) => bank.cluster.server(id).address),
+  );
+  const watched = new Set<bigint>();
+  for await (const event of reader.watch({ unit: 1 })) {
+    if ('transfer' in event) watched.add(event.transfer.id);
+    if (watched.has(later.at(-1)!.id)) break;
+  }
+  expect(payments.filter(({ id }) => watched.has(id))).toEqual([]);
   expect(await bank.get(2, '/metrics')).not.toMatch(/^evenkeel_corruptions_total.* [1-9]/m);
 
   await bank.kill(2);

@@ -1,4 +1,5 @@
 import type { Append, ServerId } from '../../../consensus/types.ts';
+import { EvenkeelError } from '../error.ts';
 import { INCARNATIONS_MAX, LOG_TIPS_MAX, SIGHTED_EPOCHS_MAX } from '../limits.ts';
 import type { Log } from '../log/log.ts';
 import type { EnvelopeMessage } from '../peers/messages.ts';
@@ -300,4 +301,12 @@ export function isAcceptable({
   divergedUnit,
 }: HistoryFindings): boolean {
   return !isRolledBack && !isDuplicate && divergedUnit === null;
+}
+
+/** Returns the error by which a server in quarantine refuses reads of its own replicas. */
+export function quarantinedError(): EvenkeelError {
+  return new EvenkeelError(
+    'unavailable',
+    'history_diverged: this server holds entries that the cluster has lost; ask another',
+  );
 }

@@ -3,6 +3,7 @@ import { isCorruptBooks } from '../../core/books/corruption.ts';
 import { EvenkeelError } from '../../core/error.ts';
 import { type LostEvents, lostEventsOf, positionAfter } from '../../core/feed/cursor.ts';
 import { Feed } from '../../core/feed/feed.ts';
+import { quarantinedError } from '../../core/history/history-guard.ts';
 import { HEARD_MS } from '../../core/limits.ts';
 import { ArchivedError } from '../../core/reads/archived.ts';
 import { staleFeedError } from '../../core/replication/staleness.ts';
@@ -22,7 +23,11 @@ export function feedsOf(
   config: ServerConfig,
   core: Server,
   fatal: (error: Error) => void,
+  hasTriedPeers: () => boolean,
 ): EventFeeds {
+  const assertNotQuarantined = (): void => {
+    if (core.history.isQuarantined) throw quarantinedError();
+  };
   const noCopy = (unit: number) => {
     const replica = core.unit(unit)?.books.corruption ? 'sound replica' : 'replica';
     const { topology } = core.registry;
@@ -43,8 +48,11 @@ export function feedsOf(
     units: config.units,
     open: (unit, after, cursor, tellsErasures) => {
       const { topology, formers } = core.registry;
-      // Cursors depend on the predecessor clusters that the registry lists.
-      if (topology === null) throw new EvenkeelError('unavailable', 'this server is starting');
+      // Cursors depend on the predecessor clusters that the registry lists, and only the peers can tell
+      // whether this server has events that the cluster has lost.
+      if (topology === null || !hasTriedPeers())
+        throw new EvenkeelError('unavailable', 'this server is starting');
+      assertNotQuarantined();
       const lost = cursor.length === 0 ? null : lostEventsOf(unit, cursor, formers);
       if (lost !== null) throw eventsLost(unit, lost);
       const replica = core.unit(unit);
@@ -81,6 +89,7 @@ export function feedsOf(
           else replica.confirmCurrent((isCurrent) => found(isCurrent ? feed.markEnd() : null));
         },
         next: () => {
+          assertNotQuarantined();
           if (isGone()) throw noCopy(unit);
           try {
             return elsewhereIfCorrupt(() => feed.next());

@@ -101,6 +101,11 @@ export class ServerPeers {
     return this.#members;
   }
 
+  /** Whether this process has dialled each of the peers that it started with. */
+  get hasTriedPeers(): boolean {
+    return this.#isAdmitted || this.links.hasTriedAll;
+  }
+
   send(to: ServerId, message: PeerMessage): void {
     if (this.#takesPart()) this.links.send(to, message);
   }

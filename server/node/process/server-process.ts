@@ -362,7 +362,12 @@ export class ServerProcess {
           : this.#calls.call(address, Cluster.method.probeArbiter, { url, probeId }, PROBE_MS_MAX),
       calls: this.#calls,
       slotOwners: slotOwners(config.units, config.spareUnits),
-      feeds: feedsOf(config, this.#core, (error) => this.#fatal(error)),
+      feeds: feedsOf(
+        config,
+        this.#core,
+        (error) => this.#fatal(error),
+        () => this.#peers.hasTriedPeers,
+      ),
       audit: this.#audit,
       archiving,
       onWritten: config.consoleListen === undefined ? undefined : writeTimes.add,
