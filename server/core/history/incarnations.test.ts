@@ -93,6 +93,13 @@ it('release 0.5.0 is judged by its position, before and after an upgrade', () =>
   expect(isRolledBack(started(grown(started(older(100)), 400)), older(500))).toBe(false);
 });
 
+it('a server that was upgraded first is accepted by a peer that has stored its position under release 0.5.0', () => {
+  const running = grown(started(NEW_FOLDER), 500);
+  const stored = { epoch: 0, incarnations: [], logEnd: 400 };
+  expect(isRolledBack(running, stored)).toBe(false);
+  expect(isRolledBack(started(NEW_FOLDER), stored)).toBe(true);
+});
+
 it("a peer's sighting reveals a snapshot, and never accuses the one true folder", () => {
   const sightingOf = ({ incarnations, logEnd }: ServerHistory) => ({
     server: 1,

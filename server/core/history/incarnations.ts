@@ -15,7 +15,7 @@ export interface Incarnation {
 
 /** The state of a server, as it presents it in a handshake, or as a peer last saw it. */
 export interface ServerHistory {
-  /** The id of the running process. */
+  /** The id of the running process, or 0 in a record that release 0.5.0 has stored. */
   readonly epoch: number;
   /**
    * The server's latest runs on this data folder, oldest first, ending with the running process.
@@ -39,8 +39,9 @@ export interface ServerHistory {
  */
 export function isRolledBack(presents: ServerHistory, seen: ServerHistory): boolean {
   const isShorter = (position: number): boolean => position !== 0 && position < seen.logEnd;
-  if (presents.epoch === seen.epoch || presents.incarnations.length === 0)
-    return isShorter(presents.logEnd);
+  // A position that release 0.5.0 has stored may be that of any process, including the running one.
+  const mayBeSameProcess = presents.epoch === seen.epoch || seen.epoch === 0;
+  if (mayBeSameProcess || presents.incarnations.length === 0) return isShorter(presents.logEnd);
   const { unseen, abandoned } = splitAtFork(presents.incarnations, seen.incarnations);
   if (unseen.some(({ isReadmitted }) => isReadmitted)) return false;
   if (abandoned.some(({ isReadmitted }) => isReadmitted)) return true;
