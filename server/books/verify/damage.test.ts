@@ -20,7 +20,7 @@ import { sealRows, WriteBatchMaker } from '../../core/books/books.fixture.ts';
 import { booksFile, prepareFile } from '../file/connection.ts';
 import { bless } from '../testing/bless.ts';
 import { BooksWriter } from '../write/writer.ts';
-import { verifyBooks } from './verify.ts';
+import { type VerifyScope, verifyBooks } from './verify.ts';
 
 /** Many bits of the file are tried if EVENKEEL_EXHAUSTIVE is set, and a few otherwise. */
 const EXHAUSTIVE = process.env.EVENKEEL_EXHAUSTIVE !== undefined;
@@ -57,7 +57,13 @@ beforeEach(() => {
 });
 afterAll(() => rmSync(folder, { recursive: true }));
 
-const verify = (): unknown => verifyBooks(file, () => {}).difference;
+/** Verifies the file, and checks that the two scopes, which a restore runs side by side, agree. */
+function verify(): unknown {
+  const differenceIn = (scope: VerifyScope) => verifyBooks(file, () => {}, scope).difference;
+  const difference = differenceIn('all');
+  expect((differenceIn('storage') ?? differenceIn('contents')) === null).toBe(difference === null);
+  return difference;
+}
 
 test('the books are intact before faults are injected', () => {
   expect(verify()).toBe(null);

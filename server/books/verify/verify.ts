@@ -38,6 +38,12 @@ export type { BooksMismatch } from './difference.ts';
 export type OnProgress = (step: VerifyStep, done: number, total: number) => void;
 export type VerifyStep = 'structure' | 'conversion' | 'accounts' | 'rows' | 'balances' | 'tables';
 
+/**
+ * The checks to run, so that two threads can share a file that nobody writes: `storage` covers SQLite's
+ * structure and the checksums, and `contents` the agreement of the tables with the replayed transfers.
+ */
+export type VerifyScope = 'all' | 'storage' | 'contents';
+
 export interface VerifyResult {
   readonly file: string;
   /** The unit that the file belongs to, or 0 if its `meta` row could not be read. */
@@ -63,10 +69,14 @@ const CACHE_KIB = 64 * 1_024;
  * one consistent state, even while a server writes the file. Throws `books_foreign` for an unknown
  * format, and `books_unread` if the file can't be read. Neither means corruption.
  */
-export function verifyBooks(path: string, onProgress: OnProgress): VerifyResult {
+export function verifyBooks(
+  path: string,
+  onProgress: OnProgress,
+  scope: VerifyScope = 'all',
+): VerifyResult {
   const opened = open(path);
   if (!(opened instanceof CheckedFile)) return { ...NOTHING_SEEN, file: path, difference: opened };
-  return closing(opened.database, () => verifyFile(opened, onProgress));
+  return closing(opened.database, () => verifyFile(opened, onProgress, scope));
 }
 
 function open(path: string): CheckedFile | BooksMismatch {
@@ -81,13 +91,17 @@ function open(path: string): CheckedFile | BooksMismatch {
  * Verifies a unit's SQLite file by replaying its transfers and comparing all tables, up to the
  * first difference. It uses the caller's connection, which stays open.
  */
-export function verifyFile(file: CheckedFile, onProgress: OnProgress): VerifyResult {
+export function verifyFile(
+  file: CheckedFile,
+  onProgress: OnProgress,
+  scope: VerifyScope = 'all',
+): VerifyResult {
   const seen = { ...NOTHING_SEEN };
   let difference: BooksMismatch | null = null;
   try {
     file.database.pragma(`cache_size = -${CACHE_KIB}`);
     file.database.exec('BEGIN');
-    verify(file, seen, onProgress);
+    verify(file, seen, onProgress, scope);
   } catch (error) {
     difference = differenceOf(file.file, error);
   } finally {
@@ -102,6 +116,7 @@ function verify(
   file: CheckedFile,
   seen: { -readonly [K in keyof typeof NOTHING_SEEN]: number },
   onProgress: OnProgress,
+  scope: VerifyScope,
 ): void {
   onProgress('structure', 0, 0);
   if (!hasSchema(file.database)) {
@@ -110,13 +125,14 @@ function verify(
   const meta = readAnyMeta(file.database);
   seen.unit = meta.unit;
   seen.index = meta.index;
-  checkStructure(file);
+  if (scope !== 'contents') checkStructure(file);
   if (needsConversion(file.database)) {
     convertTemporarily(file.database, ({ done, total }) => onProgress('conversion', done, total));
   } else checkSchema(file);
-  for (const { done, total } of checkContents(file, meta, onProgress, seen))
-    onProgress('rows', done, total);
-  for (const _ of tablesOf(file.database).check());
+  if (scope !== 'storage')
+    for (const { done, total } of checkContents(file, meta, onProgress, seen))
+      onProgress('rows', done, total);
+  if (scope !== 'contents') for (const _ of tablesOf(file.database).check());
 }
 
 /**

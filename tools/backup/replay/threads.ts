@@ -1,16 +1,11 @@
-import { once } from 'node:events';
 import { mkdtempSync, readdirSync, rmSync } from 'node:fs';
 import { availableParallelism, tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { Worker } from 'node:worker_threads';
-import { RESTORE_WORKER } from '../../../package/files.ts';
 import { booksFile, lockToWrite } from '../../../server/books/file/connection.ts';
-import { EvenkeelError } from '../../../server/core/error.ts';
 import { horizonOfUnit } from '../../../server/core/registry/horizon.ts';
 import type { BackupChain } from '../chain.ts';
-import { restoreFailed } from '../errors.ts';
+import { BuildPipeline } from './pipeline.ts';
 import type { BuiltUnit, UnitPart, UnitTask } from './unit.ts';
-import type { BuildRequest, BuildResponse } from './worker.ts';
 
 export interface BuildOptions {
   /** The folder in which the units' SQLite databases are created. */
@@ -32,8 +27,8 @@ const TICK_MS = 200;
 const WORK_PREFIX = 'evenkeel-base-';
 
 /**
- * Builds every unit's SQLite database by replaying a chain of backups, with up to one worker thread
- * per core. The calling thread reads the backup, one file ahead of each worker. Throws
+ * Builds every unit's SQLite database by replaying a chain of backups, with up to one unit per core
+ * at a time. The calling thread reads the backup, one file ahead of each replay. Throws
  * `base_differs` if the base (full) backup is corrupt, `restore_failed`, and the errors of reading
  * a backup.
  */
@@ -63,58 +58,25 @@ export async function buildUnits(
     if (base !== null) yield* base.filesOf(unit);
     yield* chain.partsOf(unit);
   }
-  const work = async (thread: BuildThread): Promise<void> => {
-    const add = async (unit: number, part: BuildRequest): Promise<void> => {
-      const records = (await thread.request(unit, part)) as number;
-      done += records;
-    };
+  const work = async (pipeline: BuildPipeline): Promise<void> => {
     for (let unit = units.shift(); unit !== undefined; unit = units.shift()) {
-      const parts = partsOf(unit);
-      for (let part: BuildRequest | undefined = taskOf(unit); part !== undefined; ) {
-        const [next] = await Promise.all([parts.next(), add(unit, part)]);
-        part = next.value as UnitPart | undefined;
-      }
+      built[unit - 1] = await pipeline.build(taskOf(unit), partsOf(unit), (written) => {
+        done += written;
+      });
       onProgress(done, records);
-      built[unit - 1] = (await thread.request(unit, null)) as BuiltUnit;
     }
   };
   const length = Math.min(units.length, availableParallelism());
-  const threads = Array.from({ length }, () => new BuildThread());
+  const pipelines = Array.from({ length }, () => new BuildPipeline());
   const { promise: stopped, reject } = Promise.withResolvers<never>();
   const tick = async () => onProgress(done, records);
   const timer = setInterval(() => void tick().catch(reject), TICK_MS);
   try {
-    await Promise.race([Promise.all(threads.map(work)), stopped]);
+    await Promise.race([Promise.all(pipelines.map(work)), stopped]);
     return built;
   } finally {
     clearInterval(timer);
-    await Promise.all(threads.map((thread) => thread.close()));
-  }
-}
-
-class BuildThread {
-  readonly #stop = new Int32Array(new SharedArrayBuffer(4));
-  readonly #worker = new Worker(RESTORE_WORKER, { workerData: this.#stop });
-  #response: Promise<[BuildResponse]> | null = null;
-
-  async request(unit: number, message: BuildRequest): Promise<number | BuiltUnit> {
-    const failed = (error: unknown) => restoreFailed(`no books of unit ${unit} were made`, error);
-    if (this.#stop[0] !== 0) throw failed(new Error('the work has ended'));
-    this.#worker.postMessage(message);
-    this.#response = once(this.#worker, 'message') as Promise<[BuildResponse]>;
-    const [reply] = await this.#response.catch((error: unknown) => Promise.reject(failed(error)));
-    if ('result' in reply) return reply.result;
-    throw reply.code === null ? failed(reply) : new EvenkeelError(reply.code, reply.message);
-  }
-
-  /**
-   * Stops the worker. Terminating it inside an SQLite call can abort the process, so it is first
-   * asked to stop, and awaited.
-   */
-  async close(): Promise<void> {
-    Atomics.store(this.#stop, 0, 1);
-    await this.#response?.catch(() => {});
-    await this.#worker.terminate();
+    await Promise.all(pipelines.map((pipeline) => pipeline.close()));
   }
 }
 

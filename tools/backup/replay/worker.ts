@@ -1,37 +1,52 @@
 import { parentPort, workerData } from 'node:worker_threads';
+import type { WriteBatch } from '../../../ledger/write-batch.ts';
+import { type VerifyScope, verifyBooks } from '../../../server/books/verify/verify.ts';
+import { BooksWriter } from '../../../server/books/write/writer.ts';
 import { EvenkeelError } from '../../../server/core/error.ts';
-import { type BuiltUnit, UnitBuilder, type UnitPart, type UnitTask } from './unit.ts';
+import { movableBuffersOf } from './build-thread.ts';
+import { UnitBuilder, type UnitPart, type UnitTask } from './unit.ts';
 
-/**
- * A message to the thread that builds a unit's database from a backup: a task, then its data, then
- * null to finish. Each is sent only after the response to the previous one.
- */
-export type BuildRequest = UnitTask | UnitPart | null;
+let builder: UnitBuilder;
+let writer: BooksWriter | null = null;
+
+/** The calls that a worker thread takes, one at a time, to build a unit's database from a backup. */
+const CALLS = {
+  async begin(task: UnitTask): Promise<void> {
+    builder = await UnitBuilder.begin(task);
+  },
+  replay: (part: UnitPart) => builder.add(part),
+  write({ file, batch }: { file: string; batch: WriteBatch }): void {
+    writer ??= new BooksWriter(file, batch.unit);
+    writer.commit(batch);
+    writer.keepUpWal();
+  },
+  endWriting(): void {
+    writer?.close();
+    writer = null;
+  },
+  finish: () => builder.finish(throwIfStopped),
+  verify: ({ file, scope }: { file: string; scope: VerifyScope }) =>
+    verifyBooks(file, throwIfStopped, scope).difference,
+};
+
+export type BuildCalls = typeof CALLS;
 export type BuildResponse =
-  | { readonly result: number | BuiltUnit }
+  | { readonly result: unknown }
   | { readonly message: string; readonly code: string | null };
-
-let build: UnitBuilder;
 
 function throwIfStopped(): void {
   if (Atomics.load(workerData as Int32Array, 0) !== 0) throw new Error('the work has ended');
 }
 
-async function handle(message: BuildRequest): Promise<number | BuiltUnit> {
-  if (message === null) return build.finish(throwIfStopped);
-  if (!('goal' in message)) return build.add(message);
-  build = await UnitBuilder.begin(message);
-  return 0;
+async function respond({ name, input }: { name: keyof BuildCalls; input: never }): Promise<void> {
+  try {
+    const result = await CALLS[name](input);
+    const buffers = result && 'batch' in result ? movableBuffersOf(result.batch) : [];
+    parentPort!.postMessage({ result } satisfies BuildResponse, buffers);
+  } catch (error) {
+    const code = error instanceof EvenkeelError ? error.code : null;
+    parentPort!.postMessage({ message: (error as Error).message, code } satisfies BuildResponse);
+  }
 }
 
-const respond = (message: BuildResponse): void => parentPort!.postMessage(message);
-
-parentPort!.on('message', (message: BuildRequest) => {
-  handle(message).then(
-    (result) => respond({ result }),
-    (error: Error) => {
-      const code = error instanceof EvenkeelError ? error.code : null;
-      respond({ message: error.message, code });
-    },
-  );
-});
+parentPort!.on('message', (request) => void respond(request));

@@ -1,0 +1,61 @@
+import { baseDiffers, restoreFailed } from '../errors.ts';
+import { BuildThread, movableBuffersOf } from './build-thread.ts';
+import type { BuiltUnit, UnitPart, UnitTask } from './unit.ts';
+
+/** Replayed batches that may wait for the writer, which pauses whenever it merges its indexes. */
+const QUEUED_BATCHES_MAX = 8;
+
+/**
+ * Builds one unit's database at a time on two threads. One checks and replays the backup's records
+ * while the other writes the results. Then each verifies a part of the database.
+ */
+export class BuildPipeline {
+  readonly #replayer = new BuildThread();
+  readonly #writer = new BuildThread();
+
+  /** `onWritten` gets the number of records whose changes have been written. */
+  async build(
+    task: UnitTask,
+    parts: AsyncGenerator<UnitPart>,
+    onWritten: (records: number) => void,
+  ): Promise<BuiltUnit> {
+    const { unit, file, goal } = task;
+    const writes: Promise<void>[] = [];
+    let [next] = await Promise.all([parts.next(), this.#replayer.call(unit, 'begin', task)]);
+    while (!next.done) {
+      const replaying = this.#replayer.call(unit, 'replay', next.value);
+      [next] = await Promise.all([parts.next(), replaying]);
+      const replayed = await replaying;
+      if (replayed === null) continue;
+      const { batch, records } = replayed;
+      const write = Promise.resolve(writes.at(-1))
+        .then(() => this.#writer.call(unit, 'write', { file, batch }, movableBuffersOf(batch)))
+        .then(() => onWritten(records));
+      // A failure is thrown where the write is awaited.
+      write.catch(() => {});
+      if (writes.push(write) > QUEUED_BATCHES_MAX) await writes.shift();
+    }
+    await writes.at(-1);
+    await this.#writer.call(unit, 'endWriting');
+    const built = await this.#replayer.call(unit, 'finish');
+    if (goal === null || !('plan' in goal)) await this.#verify(task);
+    return built;
+  }
+
+  async close(): Promise<void> {
+    await Promise.all([this.#replayer.close(), this.#writer.close()]);
+  }
+
+  async #verify({ unit, file, base, goal }: UnitTask): Promise<void> {
+    const [inStorage, inContents] = await Promise.all([
+      this.#writer.call(unit, 'verify', { file, scope: 'storage' }),
+      this.#replayer.call(unit, 'verify', { file, scope: 'contents' }),
+    ]);
+    const difference = inStorage ?? inContents;
+    if (difference === null) return;
+    const { table, row, expected, found } = difference;
+    const why = `${table} ${row} should be ${expected}, and is ${found}`;
+    if (goal === null) throw baseDiffers(base!.folder, `unit ${unit}: ${why}`);
+    throw restoreFailed(`the books of unit ${unit} don't verify`, new Error(why));
+  }
+}
