@@ -32,6 +32,7 @@ import { AccountWord, FAILED_ID_ROW_WORDS, SealWord } from '../layout.ts';
 import { ERASURE_REASON_WORD, ERASURE_WORDS, ErasureReason, isErased, noteKey } from '../note.ts';
 import type { CrossingRows } from '../state/channels.ts';
 import { restoreEvent } from '../state/events.ts';
+import { LOOK_AHEAD_EVENTS } from '../state/look-ahead.ts';
 import { eraseNote, restoreNote } from '../state/notes.ts';
 import { readSeal } from '../state/seals.ts';
 import { LedgerState } from '../state/state.ts';
@@ -120,7 +121,7 @@ export class Rebuild {
    * database in one transaction.
    */
   add({ records, contents, zeroVoids, notes }: BlockWithNotes): WriteBatch {
-    let [content, zeroVoid, note] = [0, 0, 0];
+    let [content, zeroVoid, note, prefetchedTo] = [0, 0, 0, 0];
     for (let at = 0; at < records.length; at += AUDIT_RECORD_WORDS, this.#leaf += 1) {
       const kind = kindAt(records, at);
       this.#lastSeal = null;
@@ -134,6 +135,7 @@ export class Rebuild {
         this.#addEvent(kind, record, hasContent ? contents[content++]!.slice() : null);
         continue;
       }
+      if (at >= prefetchedTo) prefetchedTo = this.#prefetch(records, at);
       this.#rebooking.book(records, at);
       const isZeroVoid = zeroVoids[zeroVoid] === at;
       if (isZeroVoid) zeroVoid += 1;
@@ -168,6 +170,16 @@ export class Rebuild {
       ...this.#lastWriteBatch(NO_CROSSINGS),
       horizon: Horizon.of({ ...horizon, row }).words,
     };
+  }
+
+  /**
+   * Prefetches the accounts of the records from `at` on into the CPU cache, and returns the offset after
+   * them. Records that are no transfers only cause useless reads.
+   */
+  #prefetch(records: Uint32Array, at: number): number {
+    const count = Math.min(LOOK_AHEAD_EVENTS, (records.length - at) / AUDIT_RECORD_WORDS);
+    this.#state.lookAhead.fill(this.#state, records, at + BODY, count, AUDIT_RECORD_WORDS);
+    return at + count * AUDIT_RECORD_WORDS;
   }
 
   get #seal(): Uint32Array {

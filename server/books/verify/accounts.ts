@@ -31,6 +31,11 @@ const Word = {
   closing: 24,
 } as const;
 
+/** Maximum number of accounts that are prefetched together. */
+export const PREFETCH_COUNT = 64;
+/** Intermediate results of prefetching. Without them the compiler would remove the reads. */
+const fetched = new Int32Array(PREFETCH_COUNT);
+
 const TABLE = 'account_row';
 const Closing = { unknown: 0, closed: 1, open: 2 } as const;
 const NAMES = ['debits_pending', 'debits_posted', 'credits_pending', 'credits_posted'] as const;
@@ -107,6 +112,22 @@ export class VerifiedAccounts {
   /** Returns the handle (index) of the account whose id is at `words[at]`, or -1. */
   find(words: Uint32Array, at: number): AccountHandle {
     return (this.#cells[this.#cellOf(words, at)]! - 1) as AccountHandle;
+  }
+
+  /**
+   * Prefetches into the CPU cache the accounts whose ids are at `words[from]`, and then every `stride`
+   * words before `end`. The reads of each loop are independent, so their cache misses overlap.
+   */
+  prefetch(words: Uint32Array, from: number, end: number, stride: number): void {
+    const [cells, states] = [this.#cells, this.#states];
+    let count = 0;
+    for (let at = from; at < end; at += stride)
+      fetched[count++] = hash(words, at) & (cells.length - 1);
+    for (let i = 0; i < count; i += 1) fetched[i] = cells[fetched[i]!]!;
+    for (let i = 0; i < count; i += 1) {
+      const state = Math.max(0, fetched[i]! - 1) * STATE_WORDS;
+      fetched[i] = states[state]! ^ states[state + Word.flags]!;
+    }
   }
 
   name(handle: AccountHandle): string {

@@ -12,12 +12,14 @@ import { clearsCredit, clearsDebit, hadReservation } from '../../../ledger/row-k
 import { toBigInt } from '../../../ledger/u128.ts';
 import { rowKindOf } from '../../core/books/row.ts';
 import { u64At } from '../../core/words.ts';
-import { BalanceAt, type VerifiedAccounts } from './accounts.ts';
+import { BalanceAt, PREFETCH_COUNT, type VerifiedAccounts } from './accounts.ts';
 import { type RowChunk, rowName } from './chunk.ts';
 import type { CrossingCheck } from './crossings.ts';
 import { differ } from './difference.ts';
 import type { HistoryCheck } from './history.ts';
 import { idHex } from './words.ts';
+
+const PREFETCH_WORDS = PREFETCH_COUNT * TRANSFER_ROW_WORDS;
 
 /**
  * Replays transfer rows in timestamp order to recompute the balances. It checks each row's links to
@@ -37,6 +39,7 @@ export class BalanceReplay {
 
   play({ rows, resolves }: RowChunk): void {
     for (let at = 0; at < rows.length; at += TRANSFER_ROW_WORDS) {
+      if (at % PREFETCH_WORDS === 0) this.#prefetch(rows, at);
       this.#crossings.check(rows, at);
       const debit = this.#debitOf(rows, at);
       const credit = this.#creditOf(rows, at);
@@ -55,6 +58,12 @@ export class BalanceReplay {
       this.#accounts.addToCount(this.#debitOf(rows, at), -1);
       this.#accounts.addToCount(this.#creditOf(rows, at), -1);
     }
+  }
+
+  #prefetch(rows: Uint32Array, at: number): void {
+    const end = Math.min(rows.length, at + PREFETCH_WORDS);
+    this.#accounts.prefetch(rows, at + TransferWord.debitAccountId, end, TRANSFER_ROW_WORDS);
+    this.#accounts.prefetch(rows, at + TransferWord.creditAccountId, end, TRANSFER_ROW_WORDS);
   }
 
   /**
