@@ -167,7 +167,7 @@ export class EvictedIds {
    * `fill`.
    */
   get isFilling(): boolean {
-    return this.#isProbeNext || this.#filterFilledTo !== null;
+    return this.isProbeNext || this.#filterFilledTo !== null;
   }
 
   /**
@@ -176,7 +176,7 @@ export class EvictedIds {
    * unused id range.
    */
   get filledTo(): Uint32Array | null {
-    if (!this.#isProbeNext) return this.#filterFilledTo;
+    if (!this.isProbeNext) return this.#filterFilledTo;
     const at = ((this.#sampled - 1) % SAMPLES) * 4;
     return this.#samples.slice(at, at + 4);
   }
@@ -187,7 +187,7 @@ export class EvictedIds {
    * more. No other call may come between reading `filledTo` and this one.
    */
   fill(ids: Uint32Array): void {
-    if (this.#isProbeNext) {
+    if (this.isProbeNext) {
       // All evicted ids are on disk, so there is none before the first id returned.
       if (ids.length > 0) this.#gaps.open(this.filledTo!, 0, ids, 0);
       this.#missesSinceProbe = 0;
@@ -209,7 +209,8 @@ export class EvictedIds {
     return (this.#planned ?? this.#range)?.filledTo ?? null;
   }
 
-  get #isProbeNext(): boolean {
+  /** Whether the next call of `fill` looks for an unused id range, and so needs only one id. */
+  get isProbeNext(): boolean {
     if (this.#sampled === 0 || this.#missesSinceProbe * WORTH <= this.#options.windowIds)
       return false;
     return this.#filterFilledTo === null || this.#fills >= FILLS_A_PROBE;

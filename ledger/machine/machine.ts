@@ -559,6 +559,11 @@ export class Machine {
     return this.#state.ids.evicted.isFilling;
   }
 
+  /** Whether `addIds` needs only the first of the next stored transfer ids. */
+  get wantsOneId(): boolean {
+    return this.#state.ids.evicted.isProbeNext;
+  }
+
   get idsFilledTo(): Uint32Array | null {
     return this.#state.ids.evicted.filledTo;
   }

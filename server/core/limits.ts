@@ -182,7 +182,12 @@ export const ID_FILTER_WINDOW_IDS = 65_536;
  * Number of transfer ids that a unit loads from SQLite at a time, while it builds its in-memory
  * filter of existing ids.
  */
-export const ID_FILTER_SLICE_IDS = 2_048;
+export const ID_FILTER_SLICE_IDS = { min: 2_048, max: 65_536 } as const;
+/**
+ * Number of transfer ids that a unit loads into its filter for each id that it had to look up meanwhile.
+ * Both take about the same time, so the filter fills fastest when its absence costs most.
+ */
+export const ID_FILTER_IDS_PER_LOOK_UP = 16;
 /**
  * Minimum interval between loads of transfer ids from SQLite, while a unit builds its in-memory
  * filter of existing ids. Loading in every event-loop iteration would double the latency of all

@@ -19,7 +19,12 @@ import { corruptBooks, isCorruptBooks } from '../books/corruption.ts';
 import type { BooksBuild } from '../books/snapshot.ts';
 import { isBooksBehind, startLog, startLogAlone } from '../catch-up/start-log.ts';
 import { EvenkeelError } from '../error.ts';
-import { DIRTY_BYTES_MAX, ID_FILTER_SLICE_IDS, ID_FILTER_SLICE_MS } from '../limits.ts';
+import {
+  DIRTY_BYTES_MAX,
+  ID_FILTER_IDS_PER_LOOK_UP,
+  ID_FILTER_SLICE_IDS,
+  ID_FILTER_SLICE_MS,
+} from '../limits.ts';
 import type { Log } from '../log/log.ts';
 import type { CrossingJournal } from '../reads/crossing-journal.ts';
 import type { StateMachine } from '../replication/group.ts';
@@ -120,6 +125,8 @@ export class AppliedState implements StateMachine {
   #halt: { readonly index: number; readonly cause: EvenkeelError } | null = null;
   #isWritingBack = false;
   #idsDueMs = 0;
+  /** The value of `idLookUps` when stored ids were last loaded into the filter. */
+  #idLookUpsAtSlice = 0;
   readonly #writeBackTimer: WriteBackTimer;
   /**
    * The database built from a received snapshot, from when it is complete until it is installed.
@@ -296,12 +303,15 @@ export class AppliedState implements StateMachine {
     const machine = this.#machine;
     const nowMs = this.#env.clock.monotonicMs();
     if (this.#idsAreDue(nowMs)) {
+      const wanted = (this.idLookUps - this.#idLookUpsAtSlice) * ID_FILTER_IDS_PER_LOOK_UP;
+      const count = Math.min(Math.max(wanted, ID_FILTER_SLICE_IDS.min), ID_FILTER_SLICE_IDS.max);
       try {
-        machine.addIds(this.books.idsAfter(machine.idsFilledTo, ID_FILTER_SLICE_IDS));
+        machine.addIds(this.books.idsAfter(machine.idsFilledTo, machine.wantsOneId ? 1 : count));
       } catch (error) {
         this.halt(error);
       }
       this.#idsDueMs = nowMs + ID_FILTER_SLICE_MS;
+      this.#idLookUpsAtSlice = this.idLookUps;
     }
     if (this.#isWriteBackDue(nowMs)) this.writeBatch(membership);
   }
