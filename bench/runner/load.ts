@@ -1,3 +1,4 @@
+import { randomFillSync } from 'node:crypto';
 import type { CallOptions, EvenkeelClient, NewTransfer } from '../../client/index.ts';
 import { assertOk } from '../accounts.ts';
 import { openBooks } from '../peers/books.ts';
@@ -23,6 +24,8 @@ export interface Load {
   readonly batch: number;
   /** Whether each transfer carries a 100-byte note (remittance data) with a unique reference. */
   readonly notes?: boolean;
+  /** Whether transfer ids are 128 random bits, like UUIDs, instead of ascending with time. */
+  readonly hasRandomIds?: boolean;
 }
 
 interface LoadOptions extends Partial<Pick<Load, 'batch'>> {
@@ -61,8 +64,25 @@ export async function reuseLoad(
   return { clients, payments: paymentsOn(topology, layout), batch };
 }
 
-export function drawTransfer({ payments, notes }: Load): NewTransfer {
-  return payments.between(notes === true ? notedTransferOf : transferOf);
+export function drawTransfer(load: Load): NewTransfer {
+  return load.payments.between(shapeOf(load));
+}
+
+function shapeOf({ notes, hasRandomIds }: Load): TransferShape<NewTransfer> {
+  const shape = notes === true ? notedTransferOf : transferOf;
+  if (hasRandomIds !== true) return shape;
+  return (_, debit, credit, amount, reference) =>
+    shape(randomId(), debit, credit, amount, reference);
+}
+
+/** Random 64-bit halves of ids, drawn in bulk because a call for each id would slow the client. */
+const randomHalves = new BigUint64Array(4_096);
+let halvesLeft = 0;
+
+function randomId(): bigint {
+  if (halvesLeft === 0) halvesLeft = randomFillSync(randomHalves).length;
+  halvesLeft -= 2;
+  return (randomHalves[halvesLeft]! << 64n) | randomHalves[halvesLeft + 1]!;
 }
 
 let references = 1_000_000_000;
@@ -111,16 +131,12 @@ export function loadAtRate(load: Load, perSecond: number, seconds: number): Prom
  * number of transfers. Throws if any is refused.
  */
 export async function book(load: Load, index: number, options?: CallOptions): Promise<number> {
-  const { clients, payments, batch, notes } = load;
+  const { clients, payments, batch } = load;
   const client = clients[index % clients.length]!;
   if (batch === 1) {
     assertOk([await client.transfer(drawTransfer(load), options)]);
   } else {
-    const transfers = drawMany(
-      payments.between,
-      notes === true ? notedTransferOf : transferOf,
-      batch,
-    );
+    const transfers = drawMany(payments.between, shapeOf(load), batch);
     assertOk(await client.createTransfers(transfers, options));
   }
   return batch;
