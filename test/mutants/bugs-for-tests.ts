@@ -600,7 +600,7 @@ export const TEST_BUGS = allOf<TestBug>({
     {
       name: 'no-quarantine',
       fault: 'A server with the only copy of lost transfers stays in the cluster.',
-      in: 'HistoryGuard.checkCallee',
+      in: 'HistoryGuard.#quarantine',
       find: 'this.#quarantinedUnit = unit',
       replace: 'this.#quarantinedUnit = null',
       test: 'lets the two histories elect no common leader while the third server is down',

@@ -336,7 +336,10 @@ const SCENES: Readonly<Record<string, readonly Scene[]>> = {
       at: '65m',
       series: { [`evenkeel_time_until_full_seconds{${a},resource="disk"}`]: '604800x720 604800' },
       sounds: [
-        [{ ...AT_A, resource: 'disk', ...TICKET }, 'The disk of a is full in less than 30 days'],
+        [
+          { ...AT_A, resource: 'disk', ...TICKET },
+          'The disk space of a runs out in less than 30 days',
+        ],
       ],
     },
     {
