@@ -55,8 +55,8 @@ it.each([
   [inZones('a', 'a', 'b', 'b', 'c'), 4, 3],
   [inZones('a', 'a', 'b', 'b', 'c', 'c'), 5, 3],
   [`${inZones('a', 'a', 'b', 'b', 'c', 'c')} --copies 5`, 4, 3],
-  [inZones(...'aaabbbccc'), 6, 3],
-  [`${inZones(...'aaabbbccc')} --spare-units 3`, 4, 3],
+  [inZones(...'aaabbbccc'.split('')), 6, 3],
+  [`${inZones(...'aaabbbccc'.split(''))} --spare-units 3`, 4, 3],
   [`${inZones('a')} --units 4`, 4, undefined],
   [`${inZones('a')} --spare-units 0`, 4, undefined],
 ])('with %s makes %i units, of which %s are spare', async (flags, units, spareUnits) => {

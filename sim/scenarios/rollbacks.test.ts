@@ -201,6 +201,7 @@ describe('a rollback that no running peer could detect', () => {
   });
 
   it('quarantines it at the first append, if the handshake has left the units out', () => {
+    // oxlint-disable-next-line typescript/unbound-method -- it is called with its object below
     const { summary } = HistoryGuard.prototype;
     const spy = vi.spyOn(HistoryGuard.prototype, 'summary').mockImplementation(function (
       this: HistoryGuard,
