@@ -15,6 +15,11 @@ export function movableBuffersOf({ transfers }: WriteBatch): ArrayBuffer[] {
 export class BuildThread {
   readonly #stop = new Int32Array(new SharedArrayBuffer(4));
   readonly #worker = new Worker(RESTORE_WORKER, { workerData: this.#stop });
+  /** Settles once the worker has loaded its modules, or has failed to. */
+  readonly #loaded = once(this.#worker, 'message').then(
+    () => null,
+    (error: Error) => error,
+  );
   #response: Promise<[BuildResponse]> | null = null;
 
   /** Runs one call for `unit` in the thread. The call before it must have ended. */
@@ -25,6 +30,8 @@ export class BuildThread {
     buffers: readonly ArrayBuffer[] = [],
   ): Promise<Awaited<ReturnType<BuildCalls[Name]>>> {
     const failed = (error: unknown) => restoreFailed(`no books of unit ${unit} were made`, error);
+    const loadError = await this.#loaded;
+    if (loadError !== null) throw failed(loadError);
     if (this.#stop[0] !== 0) throw failed(new Error('the work has ended'));
     this.#worker.postMessage({ name, input }, buffers);
     this.#response = once(this.#worker, 'message') as Promise<[BuildResponse]>;
@@ -34,11 +41,12 @@ export class BuildThread {
   }
 
   /**
-   * Stops the worker. Terminating it inside an SQLite call can abort the process, so it is first
+   * Stops the worker. Terminating it while it loads SQLite, or inside a call of it, can abort the process, so it is first
    * asked to stop, and awaited.
    */
   async close(): Promise<void> {
     Atomics.store(this.#stop, 0, 1);
+    await this.#loaded;
     await this.#response?.catch(() => {});
     await this.#worker.terminate();
   }

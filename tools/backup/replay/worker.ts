@@ -50,3 +50,4 @@ async function respond({ name, input }: { name: keyof BuildCalls; input: never }
 }
 
 parentPort!.on('message', (request) => void respond(request));
+parentPort!.postMessage('loaded');
