@@ -117,7 +117,7 @@ test(
       zones.reduce((sum: number, zone: Record<string, number>) => sum + zone[key]!, 0);
     expect([total('leadsSpare'), total('transferShare')]).toEqual([2, expect.closeTo(1)]);
 
-    const inBank = [servers, '--ledger=7001', '--json'];
+    const inBank = [servers, '--institution=7001', '--json'];
     await newBank(client, 7001);
     const opened = JSON.parse(await evenkeel('account', 'open', '4711', '--unit=2', ...inBank));
     expect(BigInt(opened.customer)).toBe(partyFor(units, 2, 4711n));
