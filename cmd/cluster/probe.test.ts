@@ -27,6 +27,13 @@ test('work fails at once, with a hint, if every server refuses the connection', 
   expect((end as NoServerError).facts.hint).toContain('evenkeel up');
 });
 
+test('the hint points at DNS only if no name could be looked up', () => {
+  const hintFor = (...errors: string[]) =>
+    new NoServerError(errors.map((error) => ({ address: 'bank.example:7400', error }))).facts.hint;
+  expect(hintFor('EAI_AGAIN', 'ENOTFOUND')).toContain('#dns-is-slow-or-fails');
+  expect(hintFor('EAI_AGAIN', 'ECONNREFUSED')).toContain('evenkeel up');
+});
+
 test('work goes on if one server listens, or the user has said how long to wait', async () => {
   const work = () => new Promise((resolve) => setTimeout(resolve, 200, 'done'));
   expect(await withProbe([await nobody(), await listening()], WAIT, work)).toBe('done');

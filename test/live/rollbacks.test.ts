@@ -177,6 +177,10 @@ test('what no peer could protect is kept in quarantine, raises an alert, and is 
     if (watched.has(later.at(-1)!.id)) break;
   }
   expect(payments.filter(({ id }) => watched.has(id))).toEqual([]);
+  const backup = `backup ${tempFolder(onTestFinished)} --wait 2`;
+  expect(await bank.evenkeel(`${backup} --servers ${bank.cluster.server(2).address}`, 1)).toMatch(
+    /unavailable: .*ask another/,
+  );
   expect(await bank.get(2, '/metrics')).not.toMatch(/^evenkeel_corruptions_total.* [1-9]/m);
 
   await bank.kill(2);
