@@ -16,6 +16,14 @@ const CALLERS = 200;
 const ROUNDS = 5;
 const ROUND_MS = 3_000;
 const PLAIN = 'Python, one call each';
+/** The clients whose cost to the server must be near TypeScript's. */
+const COMPARED = ['Java', 'Go'];
+
+/**
+ * Names the row in which TypeScript sends only as fast as another client. A transfer costs a server
+ * more at a lower rate, and a client's rate depends on the cores that it shares with the server.
+ */
+const atRateOf = (client: string) => `TypeScript at ${client}'s rate`;
 
 let programs: Programs;
 
@@ -50,20 +58,20 @@ describe.skipIf(WHY_SKIPPED !== null)(
         );
         const { addresses } = cluster;
         const accounts = await openAccounts(connect(onTestFinished, addresses));
-        const rows = [...programs, [PLAIN, [...programs.get('Python')!, 'plain=1']] as const].map(
-          ([name, program]) => ({
-            ...{
-              name,
-              driver: new Driver(onTestFinished, program, { addresses }),
-              cpuUs: 0,
-              booked: 0,
-            },
-          }),
-        );
+        const rows = new Map<string, { driver: Driver; cpuUs: number; booked: number }>();
+        const addRow = (name: string, program: readonly string[]) =>
+          rows.set(name, {
+            driver: new Driver(onTestFinished, program, { addresses }),
+            cpuUs: 0,
+            booked: 0,
+          });
+        for (const [name, program] of programs) addRow(name, program);
+        for (const name of COMPARED) addRow(atRateOf(name), programs.get('TypeScript')!);
+        addRow(PLAIN, [...programs.get('Python')!, 'plain=1']);
         // The clients alternate, so that a slow minute affects all. The first round is only a
         // warm-up.
         for (let round = 0; round <= ROUNDS; round += 1)
-          for (const row of rows) {
+          for (const [name, row] of rows) {
             await row.driver.ask('ping');
             const [before, stop] = [
               cpuUsOf(cluster.server(1).pid!),
@@ -72,35 +80,32 @@ describe.skipIf(WHY_SKIPPED !== null)(
             await sleep(ROUND_MS);
             const { booked, failed } = await stop();
             expect(failed).toBe(0);
+            await rows.get(atRateOf(name))?.driver.ask('limit', (booked * 1_000) / ROUND_MS);
             // The books and the audit log are written after the answer.
             await sleep(ROUND_MS / 4);
             if (round === 0) continue;
             row.cpuUs += cpuUsOf(cluster.server(1).pid!) - before;
             row.booked += booked;
           }
-        const cost = new Map(rows.map(({ name, cpuUs, booked }) => [name, cpuUs / booked]));
-        const ratio = (name: string, base: string) =>
-          cost.get(name as never)! / cost.get(base as never)!;
-        const lines = rows.map(({ name, booked }) => [
-          ...[
-            name,
-            cost.get(name)!.toFixed(0),
-            ratio(name, 'TypeScript').toFixed(2),
-            ratio(name, PLAIN).toFixed(2),
-          ],
+        const cost = (name: string) => rows.get(name)!.cpuUs / rows.get(name)!.booked;
+        const ratio = (name: string, base: string) => cost(name) / cost(base);
+        const lines = [...rows].map(([name, { booked }]) => [
+          name,
+          cost(name).toFixed(0),
+          ratio(name, 'TypeScript').toFixed(2),
+          rows.has(atRateOf(name)) ? ratio(name, atRateOf(name)).toFixed(2) : '',
+          ratio(name, PLAIN).toFixed(2),
           `${Math.round((booked * 1_000) / (ROUNDS * ROUND_MS))}`,
         ]);
+        const ratios = ["of TypeScript's", 'at the same rate', 'of one call each'];
         console.log(
           table(
-            [
-              [`${units} units`, 'server µs', "of TypeScript's", 'of one call each', 'per second'],
-              ...lines,
-            ],
-            [1, 2, 3, 4],
+            [[`${units} units`, 'server µs', ...ratios, 'per second'], ...lines],
+            [1, 2, 3, 4, 5],
           ),
         );
-        for (const name of ['Java', 'Go'])
-          expect(ratio(name, 'TypeScript'), name).toBeLessThanOrEqual(2);
+        for (const name of COMPARED)
+          expect(ratio(name, atRateOf(name)), name).toBeLessThanOrEqual(1.75);
         for (const name of CLIENTS.slice(3))
           expect(ratio(name, PLAIN), name).toBeLessThanOrEqual(1 / 3);
       },

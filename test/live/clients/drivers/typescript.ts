@@ -26,6 +26,8 @@ const client = new EvenkeelClient({
     console.log(`0 ${event.clusterId} ${event.formerClusterId} ${event.resendFrom}`),
 });
 let isLoading = false;
+/** The limit on the transfers per second of all callers together. */
+let perSecondMax = Infinity;
 
 const payment = (debit: string, credit: string) => ({
   ...{ id: id(), debitAccountId: BigInt(debit), creditAccountId: BigInt(credit) },
@@ -73,9 +75,21 @@ const COMMANDS: Record<string, (...args: string[]) => Promise<unknown[]>> = {
   async open(ledger, customer) {
     return [(await client.bank.openAccount({ ledger: +ledger, customer })).status];
   },
+  async limit(perSecond) {
+    perSecondMax = +perSecond;
+    return [];
+  },
   async load(callers, ...accounts) {
     isLoading = true;
+    const loadBegunMs = performance.now();
     const seen = { booked: 0, failed: 0, slowestMs: 0, why: '-' };
+    // Under a limit all callers share each turn's timer, so that their transfers stay in one batch.
+    const turns: Promise<unknown>[] = [];
+    const turn = (number: number) => {
+      const waitMs = loadBegunMs + (number * +callers * 1_000) / perSecondMax - performance.now();
+      turns[number] ??= waitMs > 0 ? sleep(waitMs) : Promise.resolve();
+      return turns[number];
+    };
     const call = async (caller: number) => {
       for (let n = caller, last = 0n; isLoading; n += 1) {
         const step = 1 + (caller % (accounts.length - 1));
@@ -93,6 +107,7 @@ const COMMANDS: Record<string, (...args: string[]) => Promise<unknown[]>> = {
         seen[why === null ? 'booked' : 'failed'] += 1;
         seen.why = why ?? seen.why;
         if (given.pauseMs) await sleep(+given.pauseMs);
+        if (perSecondMax < Infinity) await turn(n - caller + 1);
       }
     };
     await Promise.all(Array.from({ length: +callers }, (_, i) => call(i)));
