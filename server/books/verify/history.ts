@@ -8,6 +8,8 @@ import { differ, mustEqual } from './difference.ts';
 import type { RunCheck } from './runs.ts';
 
 const TABLE = 'history';
+/** Maximum number of entries that are looked up together. */
+const QUEUED_MAX = 65_536;
 
 /**
  * Verifies the sparse index of past balances. It must have an entry for every 64th transfer of an
@@ -17,7 +19,10 @@ const TABLE = 'history';
 export class HistoryCheck {
   readonly #accounts: VerifiedAccounts;
   readonly #runs: RunCheck;
-  #expected = 0;
+  /** The expected entries that have not been looked up yet. */
+  readonly #queue = new Uint32Array(QUEUED_MAX * HISTORY.entryWords);
+  #queued = 0;
+  #found = 0;
   /**
    * Sum of the checksums of the past balances checked so far. It is part of the unit's stored
    * checksum over all rows.
@@ -30,20 +35,36 @@ export class HistoryCheck {
   }
 
   /**
-   * Checks that the index of past balances has an entry for the account at the booking time (`lo`,
-   * `hi`), with the balances replayed so far.
+   * Expects an entry for the account at the booking time (`lo`, `hi`), with the balances replayed so
+   * far. It is looked up later, at the latest by `lookUpQueued`.
    */
-  check(handle: AccountHandle, lo: number, hi: number): void {
-    const name = `account ${handle} at ${u64Of(lo, hi)}`;
-    const entry = this.#runs.find(HISTORY, Uint32Array.of(handle, hi, lo));
-    if (entry === undefined) differ(TABLE, name, 'an entry', 'none');
-    const row = historyRows(entry);
-    mustEqualBalances(TABLE, name, this.#accounts.balances(handle), row, HistoryRowWord.balances);
-    this.#expected += 1;
-    this.sum = addSums(this.sum, historySum(row));
+  expect(handle: AccountHandle, lo: number, hi: number): void {
+    if (this.#queued === QUEUED_MAX) this.lookUpQueued();
+    const at = this.#queued * HISTORY.entryWords;
+    this.#queue.set([handle, hi, lo], at);
+    this.#queue.set(this.#accounts.balances(handle), at + HISTORY.keyWords);
+    this.#queued += 1;
+  }
+
+  /** Looks up the expected entries in key order, so that each block of the index is read only once. */
+  lookUpQueued(): void {
+    const { entryWords, keyWords } = HISTORY;
+    const queue = this.#queue;
+    const offsets = Uint32Array.from({ length: this.#queued }, (_, i) => i * entryWords);
+    for (const at of offsets.sort((a, b) => queue[a]! - queue[b]! || a - b)) {
+      const name = `account ${queue[at]} at ${u64Of(queue[at + 2]!, queue[at + 1]!)}`;
+      const entry = this.#runs.find(HISTORY, queue.subarray(at, at + keyWords));
+      if (entry === undefined) differ(TABLE, name, 'an entry', 'none');
+      const row = historyRows(entry);
+      const balances = queue.subarray(at + keyWords, at + entryWords);
+      mustEqualBalances(TABLE, name, balances, row, HistoryRowWord.balances);
+      this.sum = addSums(this.sum, historySum(row));
+    }
+    this.#found += this.#queued;
+    this.#queued = 0;
   }
 
   finish(): void {
-    mustEqual(TABLE, 'number of entries', this.#expected, this.#runs.count(HISTORY));
+    mustEqual(TABLE, 'number of entries', this.#found, this.#runs.count(HISTORY));
   }
 }

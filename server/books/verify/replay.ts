@@ -190,6 +190,6 @@ export class BalanceReplay {
     }
     const lo = rows[at + TransferRowWord.rowTimestamp]!;
     const hi = rows[at + TransferRowWord.rowTimestamp + 1]!;
-    if (this.#accounts.advance(handle, lo, hi)) this.#history.check(handle, lo, hi);
+    if (this.#accounts.advance(handle, lo, hi)) this.#history.expect(handle, lo, hi);
   }
 }

@@ -177,6 +177,7 @@ export function* checkContents(
     lastTimestamp = u64At(rows, rows.length - TRANSFER_ROW_WORDS + TransferRowWord.rowTimestamp);
     yield { done: seen.rows, total: transferCount };
   }
+  history.lookUpQueued();
   compareAccounts(file, accounts, (done) => onProgress('balances', done, accounts.count));
   mustEqual('meta', 'transfer_count', seen.rows, transferCount);
   if (lastTimestamp > meta.lastTimestamp) {
