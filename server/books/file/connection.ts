@@ -120,6 +120,18 @@ export function openToBuild(file: string): Database {
   });
 }
 
+/**
+ * Opens a unit's SQLite file for a bulk load, after whose failure the file is discarded. It has
+ * neither a journal on disk nor syncs, so each page is written once. `openToWrite` restores the WAL.
+ */
+export function openToLoad(file: string): Database {
+  return open(file, false, (database) => {
+    database.pragma('journal_mode = MEMORY');
+    database.pragma('synchronous = OFF');
+    database.pragma(`cache_size = -${WRITER_CACHE_KIB}`);
+  });
+}
+
 export function openToRead(file: string): Database {
   return open(file, true, (database) => database.pragma(`cache_size = -${READER_CACHE_KIB}`));
 }

@@ -73,10 +73,10 @@ export class BooksWriter {
   #pruning: { readonly file: CheckedFile; readonly steps: Generator<void> } | null = null;
 
   /** Opens the file for writing. Throws `BooksLocked` while another program has locked it. */
-  constructor(file: string, unit: number, sizes: WriteSizes = WRITE_SIZES) {
+  constructor(file: string, unit: number, sizes: WriteSizes = WRITE_SIZES, open = openToWrite) {
     this.#unit = unit;
     this.#sizes = sizes;
-    const database = unlessLocked(() => openToWrite(file));
+    const database = unlessLocked(() => open(file));
     // Waiting for a lock here would stall all other units.
     database.pragma('busy_timeout = 0');
     try {

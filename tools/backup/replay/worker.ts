@@ -1,5 +1,6 @@
 import { parentPort, workerData } from 'node:worker_threads';
 import type { WriteBatch } from '../../../ledger/write-batch.ts';
+import { openToLoad } from '../../../server/books/file/connection.ts';
 import { type VerifyScope, verifyBooks } from '../../../server/books/verify/verify.ts';
 import { BooksWriter } from '../../../server/books/write/writer.ts';
 import { EvenkeelError } from '../../../server/core/error.ts';
@@ -16,9 +17,8 @@ const CALLS = {
   },
   replay: (part: UnitPart) => builder.add(part),
   write({ file, batch }: { file: string; batch: WriteBatch }): void {
-    writer ??= new BooksWriter(file, batch.unit);
+    writer ??= new BooksWriter(file, batch.unit, undefined, openToLoad);
     writer.commit(batch);
-    writer.keepUpWal();
   },
   endWriting(): void {
     writer?.close();
