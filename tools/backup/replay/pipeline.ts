@@ -13,13 +13,16 @@ export class BuildPipeline {
   readonly #replayer = new BuildThread();
   readonly #writer = new BuildThread();
 
-  /** `onWritten` gets the number of records whose changes have been written. */
+  /**
+   * Writes a unit's database, which must then be verified. `onWritten` gets the number of records
+   * whose changes have been written.
+   */
   async build(
     task: UnitTask,
     parts: AsyncGenerator<UnitPart>,
     onWritten: (records: number) => void,
   ): Promise<BuiltUnit> {
-    const { unit, file, goal } = task;
+    const { unit, file } = task;
     const writes: Promise<void>[] = [];
     let [next] = await Promise.all([parts.next(), this.#replayer.call(unit, 'begin', task)]);
     while (!next.done) {
@@ -37,16 +40,16 @@ export class BuildPipeline {
     }
     await writes.at(-1);
     await this.#writer.call(unit, 'endWriting');
-    const built = await this.#replayer.call(unit, 'finish');
-    if (goal === null || !('plan' in goal)) await this.#verify(task);
-    return built;
+    return this.#replayer.call(unit, 'finish');
   }
 
   async close(): Promise<void> {
     await Promise.all([this.#replayer.close(), this.#writer.close()]);
   }
 
-  async #verify({ unit, file, base, goal }: UnitTask): Promise<void> {
+  /** Verifies a database that `build` has written, unless it only serves to make a new base backup. */
+  async verify({ unit, file, base, goal }: UnitTask): Promise<void> {
+    if (goal !== null && 'plan' in goal) return;
     const [inStorage, inContents] = await Promise.all([
       this.#writer.call(unit, 'verify', { file, scope: 'storage' }),
       this.#replayer.call(unit, 'verify', { file, scope: 'contents' }),

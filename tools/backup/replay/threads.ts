@@ -18,6 +18,8 @@ export interface BuildOptions {
   readonly erasures?: readonly Uint32Array[][];
   /** Progress callback, in records. It may throw to cancel the work. */
   readonly onProgress: (done: number, total: number) => void;
+  /** Work that only reads a unit's complete database, and runs while that is being verified. */
+  readonly whileVerifying?: (file: string) => Promise<void>;
 }
 
 /**
@@ -34,7 +36,13 @@ const WORK_PREFIX = 'evenkeel-base-';
  */
 export async function buildUnits(
   chain: BackupChain,
-  { folder, clusterId = chain.last.about.cluster, erasures, onProgress }: BuildOptions,
+  {
+    folder,
+    clusterId = chain.last.about.cluster,
+    erasures,
+    onProgress,
+    whileVerifying,
+  }: BuildOptions,
   goalOf: (unit: number) => UnitTask['goal'],
 ): Promise<BuiltUnit[]> {
   const { base, units, last, records } = chain;
@@ -60,9 +68,11 @@ export async function buildUnits(
   }
   const work = async (pipeline: BuildPipeline): Promise<void> => {
     for (let unit = units.shift(); unit !== undefined; unit = units.shift()) {
-      built[unit - 1] = await pipeline.build(taskOf(unit), partsOf(unit), (written) => {
+      const task = taskOf(unit);
+      built[unit - 1] = await pipeline.build(task, partsOf(unit), (written) => {
         done += written;
       });
+      await Promise.all([pipeline.verify(task), whileVerifying?.(task.file)]);
       onProgress(done, records);
     }
   };

@@ -1,4 +1,4 @@
-import { constants, copyFileSync, mkdirSync } from 'node:fs';
+import { mkdirSync, renameSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Membership } from '../../../consensus/types.ts';
 import { RESTORED_TERM } from '../../../ledger/backup/rebuild.ts';
@@ -8,7 +8,7 @@ import type { ServerConfig } from '../../../server/system/config/config.ts';
 import { identityFor, openDataFolder } from '../../../server/system/files/data-folder.ts';
 import { writeFirstLog } from '../../../server/system/files/first-log.ts';
 import { syncPath } from '../../../server/system/files/sync-path.ts';
-import type { RestoredBooks } from './books.ts';
+import { booksOfServer, type RestoredBooks } from './books.ts';
 
 /** The initial state of a restored cluster, identical on all its servers. */
 export interface RestoredState {
@@ -30,7 +30,7 @@ export async function writeDataFolder(
   const founders = config.servers.map(({ id }) => id);
   const folder = openDataFolder(path, identity, founders);
   try {
-    copyBooks(join(path, 'books'), books);
+    moveBooks(join(path, 'books'), books, identity.server);
     const snapshots = books.map(({ index }) => ({ index, term: RESTORED_TERM, membership }));
     await writeFirstLog(join(path, 'log'), identity, config.limits, registry, snapshots);
     syncPath(path);
@@ -39,11 +39,9 @@ export async function writeDataFolder(
   }
 }
 
-function copyBooks(folder: string, books: readonly RestoredBooks[]): void {
+function moveBooks(folder: string, books: readonly RestoredBooks[], server: number): void {
   mkdirSync(folder);
-  for (const { unit, file } of books) {
-    copyFileSync(file, booksFile(folder, unit), constants.COPYFILE_FICLONE);
-    syncPath(booksFile(folder, unit));
-  }
+  for (const { unit, file } of books)
+    renameSync(booksOfServer(file, server), booksFile(folder, unit));
   syncPath(folder);
 }
