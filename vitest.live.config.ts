@@ -14,7 +14,7 @@ const SUITES = {
   operations:
     '{catch-up,certificates,founders,machines,members,moving-over,releases,repairs,rollbacks,rooms,runbook,skipped-release,tls-switch,unit-commands,upgrade}',
   cities: '{arbiter*,city-*,promote*,salvage*,superseded,way-back}',
-  years: '{archive*,backup,bases,growth,*keepers,spare-units}',
+  years: '{archive*,backup,bases,default-layout,growth,*keepers,spare-units}',
   witness: 'witness',
   feeds: 'feed-*',
   browser: '{console*,drill-report}',
