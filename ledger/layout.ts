@@ -184,6 +184,11 @@ export const RuleVersion = {
   backupErasure: 26,
   /** From this version, a handshake may describe the logs of all units. No ledger rule changes. */
   largeHandshakes: 27,
+  /**
+   * From this version, an audit export may ask a replica for a log's frontier, and for the content of
+   * the period's first seal. No ledger rule changes.
+   */
+  fullerExports: 27,
   /** The newest version that this release can apply. */
   last: 27,
 } as const;

@@ -24,6 +24,12 @@ it.each(Array.from({ length: WORLDS }, (_, i) => firstSeed + i))(
     const logs = { ...made, ledgers: [{ ledger: 978, currency: 'EUR', scale: 2 }] };
     const policy = Buffer.from(logs.policy);
     const entries = Array.from({ length: epochs }, (_, i) => Buffer.from(entryOf(logs, i + 1)));
+    for (let epoch = 1; epoch <= epochs; epoch += 1) {
+      const period = { from: { epoch: epoch - 1 }, to: { epoch } };
+      const { claims } = await verifyBundle(inMemory(filesOf(logs, period)), { policy });
+      const clearing = claims.find(({ claim }) => claim === 'clearing');
+      expect(clearing?.text).toMatch(/^each transfer between units has both its sides/);
+    }
     for (let i = 0; i < BUNDLES; i += 1) {
       const scope = random.pick<BundleScope>([
         { kind: 'all' },
@@ -47,7 +53,12 @@ it.each(Array.from({ length: WORLDS }, (_, i) => firstSeed + i))(
         strict: true,
         explain: true,
       });
-      expect(warnings.filter(({ code }) => code !== 'beyond_period')).toEqual([]);
+      // A unit does not index the credit side of a post or void by its id.
+      const isPost = claims.some(
+        ({ claim, text }) => claim === 'transfer' && /posts|voids/.test(text),
+      );
+      const honest = ['beyond_period', ...(isPost ? ['one_side'] : [])];
+      expect(warnings.filter(({ code }) => !honest.includes(code))).toEqual([]);
       const failed = claims.filter(({ holds }) => !holds);
       expect({ scope, ...period, failed, verdict }).toMatchObject({
         failed: [],

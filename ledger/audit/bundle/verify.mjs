@@ -81,6 +81,7 @@ const REASONS = {
   unbound: 'a part is not bound by the checkpoint, as the warnings say; ask for a new bundle',
   uncleared: 'money was sent that has neither arrived nor is on its way',
   unit_missing: 'not all units are there',
+  unmatched: 'a transfer between units differs on its two sides, and is not listed as in transit',
   unwitnessed: "the witness's file does not cover this bundle; ask for one made with --bundle",
   witnesses_missing: 'too few of your witnesses have cosigned all logs for your quorum',
 };
@@ -660,8 +661,8 @@ const RELEASE = 4;
 const CLEARED = ['', 'credit', 'debit', 'credit', 'credit', '', 'credit', 'debit'];
 
 /**
- * Returns the accounts that a posting affects, and the signs (-1, 0 or 1) with which its amount is
- * added to their pending and posted balances.
+ * Returns the accounts that a posting affects, the side on which a clearing account stands in
+ * (`cleared`), and the signs (-1, 0 or 1) with which its amount is added to their pending and posted balances.
  */
 function effectOf(entry) {
   const [leg, legFlags, flags] = [entry[AT.leg], entry[AT.leg + 1], u16(entry, AT.flags)];
@@ -680,20 +681,20 @@ function effectOf(entry) {
   ]);
   const debit = cleared === 'debit' ? clearingId : entry.subarray(AT.id + 16, AT.id + 32);
   const credit = cleared === 'credit' ? clearingId : entry.subarray(AT.id + 32, AT.id + 48);
+  const sides = { debit, credit, cleared };
 
   const isTransfer = entry[AT.kind] === KIND.transfer && [BOTH, HOME, FAR].includes(leg);
   if (!isTransfer || (flags & FLAG.void) !== 0) {
     const isHold = entry[AT.kind] === KIND.transfer && leg === HOLD;
-    return { debit, credit, pending: isHold ? 1 : -1, posted: 0 };
+    return { ...sides, pending: isHold ? 1 : -1, posted: 0 };
   }
-  if ((flags & FLAG.post) !== 0) return { debit, credit, pending: -1, posted: 1 };
+  if ((flags & FLAG.post) !== 0) return { ...sides, pending: -1, posted: 1 };
   const balancesBoth = (flags & FLAG.balancesBoth) === FLAG.balancesBoth;
   const isKept = (legFlags & 1) !== 0 || balancesBoth || (flags & FLAG.imported) !== 0;
   const hadHold = leg === (isBackwards ? FAR : HOME) && !isKept;
   const isPending = (flags & FLAG.pending) !== 0;
   return {
-    debit,
-    credit,
+    ...sides,
     pending: (isPending ? 1 : 0) - (hadHold ? 1 : 0),
     posted: isPending ? 0 : 1,
   };
@@ -739,6 +740,9 @@ class Accounts {
     const account = this.byId.get(keyOf(id));
     if (account === undefined) return 0;
     const { state } = account;
+    const isOfLedger = u32(state, STATE.ledger) === u32(entry, AT.ledger);
+    if (!isOfLedger)
+      must(false, 'record_foreign', `${idText(idKey(entry))} on ${accountText(state)}`);
     const fits =
       (pending === 0 || addTo(state, at, 4, entry, AT.amount, 4, pending)) &&
       (posted === 0 || addTo(state, at + 16, 4, entry, AT.amount, 4, posted)) &&
@@ -1011,13 +1015,11 @@ class Transit {
 }
 
 /**
- * Checks that what each unit has sent to another, minus what has arrived, equals what the open
- * cross-unit transfers (crossings) have in transit. `contents` has the parsed seal contents of one
- * epoch, from unit 1 on.
+ * Yields what each open cross-unit transfer (crossing) has in transit, as { transfer, ledger, from,
+ * to, pending, posted }: the amounts that unit `from` has sent, less those that have arrived in `to`.
+ * `contents` has the parsed seal contents of one epoch, from unit 1 on.
  */
-export function checkClearing(contents, slots) {
-  const transit = new Transit(contents.map(({ totals }) => totals));
-  const add = transit.add.bind(transit);
+function* inTransit(contents, slots) {
   const decided = contents.map(
     (one) => new Map(one.decided.map((row) => [`${u32(row, 0)}/${u64(row, 8)}`, big(row, 32, 4)])),
   );
@@ -1029,11 +1031,8 @@ export function checkClearing(contents, slots) {
     const unit = i + 1;
     for (const row of opened) {
       const [far, kind, transfer] = [u32(row, 0), u16(row, 4), row.subarray(16, 144)];
-      const [amount, ledger, flags] = [
-        big(transfer, 48, 4),
-        u32(transfer, 112),
-        u16(transfer, 118),
-      ];
+      const [amount, flags] = [big(transfer, 48, 4), u16(transfer, 118)];
+      const outgoing = { transfer, ledger: u32(transfer, 112), from: unit, to: far };
       const isPending = (flags & FLAG.pending) !== 0;
       const told = decided[far - 1].get(`${unit}/${u64(row, 8)}`);
       const isThere = told !== undefined;
@@ -1042,11 +1041,12 @@ export function checkClearing(contents, slots) {
         // posted there too.
         const pending = isPending && isThere ? 0n : amount;
         const posted = !isPending && isThere ? -amount : 0n;
-        if ((flags & FLAG.balancingCredit) === 0) add(ledger, unit, far, -pending, -posted);
-        else add(ledger, far, unit, pending, posted);
+        if ((flags & FLAG.balancingCredit) === 0) yield { ...outgoing, pending, posted };
+        else yield { ...outgoing, from: far, to: unit, pending: -pending, posted: -posted };
       } else if (!isKept(row) && !isThere) {
         // A pending transfer has ended in the originating unit, but not yet in the other.
-        add(ledger, unit, far, big(row, 160, 4), (flags & FLAG.post) === 0 ? 0n : -amount);
+        const posted = (flags & FLAG.post) === 0 ? 0n : amount;
+        yield { ...outgoing, pending: -big(row, 160, 4), posted };
       } else if (isKept(row) && isThere) {
         // Decided, and booked in all units except those in which it is still open.
         const [debit, credit] = [transfer.subarray(16, 32), transfer.subarray(32, 48)];
@@ -1054,14 +1054,111 @@ export function checkClearing(contents, slots) {
         const [ours, theirs] = [from, to].map((one) => waiting[one - 1].get(memberOf(transfer)));
         if (from === to || (ours ?? theirs) === undefined) continue;
         const [mine, others] = [ours, theirs].map((one) => toBook(one, told));
-        const of = u32(ours ?? theirs, 128);
-        add(of, from, to, mine.pending - others.pending, mine.posted - others.posted);
+        const [pending, posted] = [others.pending - mine.pending, others.posted - mine.posted];
+        yield { transfer, ledger: u32(ours ?? theirs, 128), from, to, pending, posted };
       }
     }
   }
+}
+
+/**
+ * Checks, in total for each ledger and pair of units, that what was sent minus what has arrived
+ * equals what the open crossings have in transit. `contents` is as for `inTransit`.
+ */
+export function checkClearing(contents, slots) {
+  const transit = new Transit(contents.map(({ totals }) => totals));
+  for (const { ledger, from, to, pending, posted } of inTransit(contents, slots))
+    transit.add(ledger, from, to, -pending, -posted);
   // Whatever remains was sent, has not arrived, and is not listed as open.
   for (const [pair, [pending, posted]] of transit.rest())
     must(false, 'uncleared', pair, { pending, posted });
+}
+
+/**
+ * Matches the two sides (legs) of each cross-unit transfer by id, accounts, ledger and units. It holds
+ * only the transfers whose sides have not cancelled out so far.
+ */
+class UnmatchedLegs {
+  /**
+   * By `#keyOf`: { transfer, from, to, pending, posted, legs }. The amounts are sent less arrived, and
+   * `legs` is the number of debit legs less that of credit legs.
+   */
+  byKey = new Map();
+
+  /** Matches the postings of these units' folders for which `isWanted` is true. */
+  static async of(logs, isWanted = () => true) {
+    const unmatched = new UnmatchedLegs();
+    for await (const postings of postingsByTime(logs))
+      for (const posting of postings)
+        if (posting.entry[AT.leg] !== BOTH && isWanted(posting)) unmatched.#addPosting(posting);
+    return unmatched;
+  }
+
+  /** Whether the posting's transfer is unmatched. */
+  has(posting) {
+    return this.byKey.has(UnmatchedLegs.#keyOf(UnmatchedLegs.#changeOf(posting)));
+  }
+
+  /** Adds (`sign` 1n) or subtracts (-1n) an amount in transit, as `inTransit` yields it. */
+  add(change, sign) {
+    const key = UnmatchedLegs.#keyOf(change);
+    const { transfer, from, to, legs = 0 } = change;
+    const sum = this.byKey.get(key) ?? { from, to, pending: 0n, posted: 0n, legs: 0 };
+    sum.pending += sign * change.pending;
+    sum.posted += sign * change.posted;
+    sum.legs += legs;
+    // A copy, because a view would keep a whole chunk of the file in memory.
+    sum.transfer ??= transfer.slice(0, 48);
+    if (sum.pending === 0n && sum.posted === 0n && sum.legs === 0) this.byKey.delete(key);
+    else this.byKey.set(key, sum);
+  }
+
+  #addPosting(posting) {
+    const change = UnmatchedLegs.#changeOf(posting);
+    if (change.cleared !== '') this.add(change, change.cleared === 'credit' ? 1n : -1n);
+  }
+
+  static #changeOf({ entry, unit }) {
+    const { cleared, pending, posted } = effectOf(entry);
+    const [amount, other] = [big(entry, AT.amount, 4), u16(entry, AT.leg + 2)];
+    const leg = entry[AT.kind] === KIND.transfer ? entry[AT.leg] : BOTH;
+    return {
+      transfer: entry.subarray(AT.id),
+      ledger: u32(entry, AT.ledger),
+      cleared,
+      from: cleared === 'credit' ? unit : other,
+      to: cleared === 'credit' ? other : unit,
+      pending: BigInt(pending) * amount,
+      posted: BigInt(posted) * amount,
+      legs: Number(leg === HOME) - Number(leg === FAR),
+    };
+  }
+
+  static #keyOf({ transfer, ledger, from, to }) {
+    return `${keyOf(transfer.subarray(0, 48))}${ledger}/${from}/${to}`;
+  }
+}
+
+/**
+ * Returns the unmatched transfers that the open crossings at the period's ends don't explain. `opening`
+ * and `closing` are the seal contents there.
+ */
+function unexplained({ byKey }, opening, closing, slots) {
+  const rest = new UnmatchedLegs();
+  rest.byKey = new Map(Array.from(byKey, ([key, sum]) => [key, { ...sum }]));
+  for (const change of inTransit(opening, slots)) rest.add(change, 1n);
+  for (const change of inTransit(closing, slots)) rest.add(change, -1n);
+  const rows = [...opening, ...closing].flatMap(({ opened }) => opened);
+  const listed = new Set(rows.map((row) => keyOf(row.subarray(16, 64))));
+  return [...rest.byKey.values()].filter(
+    ({ transfer, pending, posted }) =>
+      pending !== 0n || posted !== 0n || !listed.has(keyOf(transfer)),
+  );
+}
+
+function unmatchedText({ transfer, from, to, pending, posted }) {
+  const [debit, credit] = [16, 32].map((at) => shown(big(transfer, at, 4)));
+  return `${idText(idKey(transfer, 0))} from ${debit} in unit ${from} to ${credit} in unit ${to}, sent less arrived ${posted}, pending ${pending}`;
 }
 
 // --- files. `files`: { sizes: Map of path to bytes, read(path, at, length): Promise of a Uint8Array } ---
@@ -1185,6 +1282,7 @@ function parseInfo(bytes) {
   // reject.
   // Version 3: the bundle has its transfers' notes, in a folder for each unit in `notes`.
   // Version 4: the bundle has all links to the older epochs in `since`, and may have notes.
+  // Version 5: as 4, with the contents of the seals at which the period begins.
   const ascends = (list) =>
     list?.every((n, i) => Number.isSafeInteger(n) && n > (list[i - 1] ?? 0));
   const hasNotes =
@@ -1192,7 +1290,9 @@ function parseInfo(bytes) {
   const isKnown =
     [1, 2].includes(info.version) ||
     (info.version === 3 && hasNotes) ||
-    (info.version === 4 && ascends(info.since) && (hasNotes || info.notes === undefined));
+    ([4, 5].includes(info.version) &&
+      ascends(info.since) &&
+      (hasNotes || info.notes === undefined));
   must(isKnown && isScope(info.scope) && isSound, 'bundle_form');
   return info;
 }
@@ -1225,6 +1325,7 @@ class LogFolder {
 
   constructor(files, folder, checkpoint, claims) {
     Object.assign(this, { files, folder, checkpoint, claims });
+    this.unit = Number(folder.split('-')[1] ?? 0);
     /**
      * Number of leaves that the epochs' checkpoint commits to. A unit's own checkpoint may have
      * more, which only the bank's keys vouch for.
@@ -1357,6 +1458,42 @@ class LogFolder {
 
 // --- scopes ---
 
+/** Whether a bundle of this scope has the records of its period. */
+const hasRecords = ({ kind }) => ['all', 'ledger', 'account'].includes(kind);
+
+async function eachRecord(log, look) {
+  for await (const chunk of chunksOf(log.files, `${log.folder}/records.bin`))
+    for (const entry of cut(chunk, ENTRY_BYTES, 'records.bin')) look(entry);
+}
+
+/** Yields the postings in these units' folders in batches, as { entry, unit, time }, oldest first. */
+async function* postingsByTime(logs) {
+  const sources = logs.map(({ files, folder, unit }) => {
+    return { unit, chunks: chunksOf(files, `${folder}/records.bin`), waiting: [] };
+  });
+  for (;;) {
+    for (const source of sources) await readPostings(source);
+    const ends = sources.flatMap(({ waiting }) => waiting.at(-1)?.time ?? []);
+    if (ends.length === 0) return;
+    const until = ends.reduce((least, time) => (time < least ? time : least));
+    const due = sources.flatMap(({ waiting }) =>
+      waiting.splice(0, waiting.findLastIndex(({ time }) => time <= until) + 1),
+    );
+    yield due.sort((a, b) => Number(a.time - b.time));
+  }
+}
+
+/** Reads chunks of a unit's records until some postings are `waiting`, or the file ends. */
+async function readPostings({ unit, chunks, waiting }) {
+  while (waiting.length === 0) {
+    const { done, value } = await chunks.next();
+    if (done) return;
+    for (const entry of cut(value, ENTRY_BYTES, 'records.bin'))
+      if (entry[AT.kind] === KIND.transfer || entry[AT.kind] === KIND.remainder)
+        waiting.push({ entry, unit, time: big(entry, AT.time, 2) });
+  }
+}
+
 /**
  * Replays a unit's records from the earlier seal, and compares the resulting account states with
  * those in the later seal.
@@ -1370,8 +1507,10 @@ class Replay {
    * `stops` has the auditor's older seals within the period, ascending, each with its states of the
    * accounts in scope.
    */
-  constructor(log, isWhole, { from, to, sealFrom, sealTo, slots, stops }, before, sealed) {
-    Object.assign(this, { log, isWhole, from, to, sealTo, slots, accounts: before, sealed });
+  constructor(log, kind, { from, to, sealFrom, sealTo, slots, stops }, before, sealed) {
+    Object.assign(this, { log, from, to, sealTo, slots, accounts: before, sealed });
+    this.isWhole = kind === 'all';
+    this.hasBothSides = kind !== 'account';
     this.stops = [...stops];
     this.lastSeal = sealFrom;
     this.accountCount = sealFrom?.accountCount ?? 0;
@@ -1437,7 +1576,7 @@ class Replay {
         this.#passStop();
       if (this.lastSeal !== null) mustFollowSeal(entry, this.lastSeal);
       const moved = this.accounts.post(entry, leaf);
-      must(moved >= (this.isWhole ? 2 : 1), 'account_missing');
+      must(moved >= (this.hasBothSides ? 2 : 1), 'account_missing');
       this.postings += moved;
     } else {
       must(this.isWhole, 'record_foreign', `kind ${kind}`);
@@ -1592,13 +1731,7 @@ async function checkUnit(log, { kind, ledger, account }, range) {
       ];
   }
   if (account === undefined) mustLiveIn(range.unit, states, range.slots);
-  const replay = new Replay(
-    log,
-    kind === 'all',
-    range,
-    await log.accounts('states-from', sealFrom),
-    sealed,
-  );
+  const replay = new Replay(log, kind, range, await log.accounts('states-from', sealFrom), sealed);
   await replay.run();
   const found = `${replay.postings} postings on ${states.length} accounts, none omitted or added, ${periodText(range)}`;
   if (kind === 'ledger') {
@@ -1681,10 +1814,42 @@ class Claims {
  * Describes a ledger's money in transit between units. It is only reported, because a ledger's
  * bundle has no list of open cross-unit transfers to check it against.
  */
-function transitText(rest) {
-  if (rest.length === 0) return 'all that was sent has arrived';
-  const pairs = rest.map(([pair, [pending, posted]]) => `${pair}: ${posted}, pending ${pending}`);
-  return `sent less arrived, which only a bundle of all books explains: ${pairs.join('; ')}`;
+function transitText(rest, { byKey }) {
+  const matched = 'each transfer between units in these records has both its sides';
+  if (rest.length === 0 && byKey.size === 0) return matched;
+  const pairs = rest.map(([pair, [pending, posted]]) => `; ${pair}: ${posted}, pending ${pending}`);
+  return `${byKey.size} transfers between units have only one side in these records; sent less arrived, which only a bundle of all books explains${pairs.join('') || '; 0 in total'}`;
+}
+
+/**
+ * Checks that each cross-unit transfer in a bundle of all books has both its sides, or is among the
+ * open crossings at an end of the period. `closing` has the contents of the later seals.
+ */
+async function checkCrossings(claims, logs, unmatched, closing, slots) {
+  checkClearing(closing, slots);
+  const begun = logs.length > 1 ? logs.filter(({ range }) => range.sealFrom !== null) : [];
+  const isOpeningKnown = begun.every((log) => log.has('content-from.bin'));
+  const opening = [];
+  for (const log of isOpeningKnown ? begun : [])
+    opening.push(sealedContent(await log.read('content-from.bin'), log.range.sealFrom));
+  const [first, ...others] = unexplained(unmatched, opening, closing, slots);
+  const open = closing.reduce((count, { opened }) => count + opened.length, 0);
+  if (!isOpeningKnown) {
+    const gap =
+      'this bundle, of release 0.5.0 or earlier, does not list what was in transit at its start';
+    if (first === undefined) claims.warn('all units', 'opening_unlisted', gap);
+    else {
+      claims.warn(
+        'all units',
+        'unbound',
+        `${gap}, so nothing explains ${unmatchedText(first)}, and ${others.length} more`,
+      );
+      return [`in total, what was sent has arrived or is among ${open} open crossings`];
+    }
+  }
+  if (first !== undefined)
+    must(false, 'unmatched', unmatchedText(first), { 'more of them': others.length });
+  return [`each transfer between units has both its sides, or is among ${open} open crossings`];
 }
 
 /**
@@ -1701,6 +1866,7 @@ async function readSlots(logs, units) {
   return ['they agree on where accounts live', slots];
 }
 
+/** Checks all units between the period's seals. Returns their `UnmatchedLegs` if they all pass. */
 async function checkUnits(claims, logs, { scope, units, fromEpoch, toEpoch }) {
   const cuts = await claims.check('epochs', 'cut', async () => {
     const to = await readCut(logs.get('epochs'), 'epoch-to', toEpoch);
@@ -1712,7 +1878,7 @@ async function checkUnits(claims, logs, { scope, units, fromEpoch, toEpoch }) {
       'unit_missing',
       `${units.length} of ${to.length}`,
     );
-    return [`epoch ${toEpoch} binds ${to.length} units to one moment`, { from, to }];
+    return [`epoch ${toEpoch} names one seal in each of ${to.length} units`, { from, to }];
   });
   if (cuts === undefined) return;
   const isOfAll = ['all', 'trial-balance', 'ledger'].includes(scope.kind);
@@ -1726,6 +1892,7 @@ async function checkUnits(claims, logs, { scope, units, fromEpoch, toEpoch }) {
       const sealFrom = await readSeal(log, 'seal-from', from, fromEpoch, fromTime);
       const sealTo = await readSeal(log, 'seal-to', to, toEpoch, toTime);
       const range = { unit, slots, from, to, sealFrom, sealTo };
+      log.range = range;
       for (const older of log.older) if (older.size === from.size) older.seal = sealFrom;
       const stops = await checkOlderSeals(log, scope, range);
       const [text, found] = await checkUnit(log, scope, { ...range, stops });
@@ -1738,14 +1905,20 @@ async function checkUnits(claims, logs, { scope, units, fromEpoch, toEpoch }) {
     contents.push(content);
   }
   if (contents.includes(undefined)) return;
-  if (scope.kind === 'ledger')
-    await claims.check('all units', 'clearing', () => [transitText(new Transit(contents).rest())]);
-  if (!['all', 'trial-balance'].includes(scope.kind)) return;
-  await claims.check('all units', 'clearing', async () => {
+  const inScope = units.map(({ unit }) => logs.get(`unit-${unit}`));
+  const canMatch = hasRecords(scope) && inScope.length > 1;
+  const unmatched = await UnmatchedLegs.of(canMatch ? inScope : []);
+  if (!isOfAll) return unmatched;
+  await claims.check('all units', 'clearing', () => {
+    if (scope.kind === 'all') return checkCrossings(claims, inScope, unmatched, contents, slots);
+    if (scope.kind === 'ledger') return [transitText(new Transit(contents).rest(), unmatched)];
     checkClearing(contents, slots);
     const open = contents.reduce((count, { opened }) => count + opened.length, 0);
-    return [`what was sent has arrived, or is among ${open} open crossings`];
+    return [
+      `in total, what was sent has arrived or is among ${open} open crossings; only a bundle of all books matches each transfer`,
+    ];
   });
+  return unmatched;
 }
 
 function transferText(entry) {
@@ -1780,8 +1953,31 @@ async function checkTransfer(log, id) {
   must(isIt && String(big(entry, AT.id, 4)) === id, 'record_foreign', log.folder);
   for (const { seal } of log.sealsBefore(index)) mustFollowSeal(entry, seal);
   const text = `${transferText(entry)}; leaf ${index}${log.after(',', index)}`;
+  return [text, entry];
+}
+
+/** Checks the proofs of one transfer in these units. */
+async function checkTransferIn(claims, logs, id) {
+  const entries = [];
+  for (const log of logs)
+    entries.push(await claims.check(log.folder, 'transfer', () => checkTransfer(log, id)));
   // Both legs of one transfer have the same accounts and amount.
-  return [text, keyOf(entry.subarray(AT.id, AT.pendingId))];
+  const legs = new Map();
+  for (const entry of entries.filter((one) => one !== undefined)) {
+    const key = keyOf(entry.subarray(AT.id, AT.pendingId));
+    legs.set(key, [...(legs.get(key) ?? []), entry[AT.leg]]);
+  }
+  if (legs.size > 1)
+    claims.warn('all units', 'id_reused', `${legs.size} different transfers have this id`);
+  for (const found of legs.values()) {
+    if (found.includes(HOME) === found.includes(FAR)) continue;
+    const side = found.includes(HOME) ? 'debit' : 'credit';
+    claims.warn(
+      'all units',
+      'one_side',
+      `only the ${side} side of this transfer between units is proved`,
+    );
+  }
 }
 
 // --- ids that are used twice ---
@@ -1790,17 +1986,12 @@ async function checkTransfer(log, id) {
 const HASHES_AT_ONCE = 2 ** 24;
 export const IDS_NAMED_MAX = 1_000;
 
-async function eachRecord(log, look) {
-  for await (const chunk of chunksOf(log.files, `${log.folder}/records.bin`))
-    for (const entry of cut(chunk, ENTRY_BYTES, 'records.bin')) look(entry);
-}
-
 /**
- * Finds duplicate keys in bounded memory. Yields [key, places] for each key whose count satisfies
- * `isWanted` (by default, more than 1). `eachKey(look)` must call `look(bytes, place)` for each of
+ * Finds duplicate keys in bounded memory. Yields [key, places] for each key that occurs more than
+ * once. `eachKey(look)` must call `look(bytes, place)` for each of
  * at most about `count` keys, and is called once or twice per pass.
  */
-export async function* repeatedKeys(count, eachKey, isWanted = (times) => times > 1) {
+export async function* repeatedKeys(count, eachKey) {
   // Random seeds, so that the bank can't choose keys whose hashes collide.
   const seeds = [0, 1].map(() => Math.floor(Math.random() * 2 ** 32));
   const passes = Math.ceil(count / HASHES_AT_ONCE);
@@ -1817,12 +2008,7 @@ export async function* repeatedKeys(count, eachKey, isWanted = (times) => times 
     const hashes = [];
     await eachHash(pass, (hash) => hashes.push(hash));
     const sorted = new Float64Array(hashes).sort();
-    const suspects = new Set();
-    for (let [first, end] = [0, 1]; end <= sorted.length; end += 1) {
-      if (sorted[end] === sorted[first]) continue;
-      if (isWanted(end - first)) suspects.add(sorted[first]);
-      first = end;
-    }
+    const suspects = new Set(sorted.filter((hash, i) => hash === sorted[i + 1]));
     if (suspects.size === 0) continue;
     const found = new Map();
     await eachHash(pass, (hash, key, place) => {
@@ -1830,30 +2016,8 @@ export async function* repeatedKeys(count, eachKey, isWanted = (times) => times 
       if (!found.has(keyOf(key))) found.set(keyOf(key), []);
       found.get(keyOf(key)).push(place);
     });
-    yield* [...found].filter(([, places]) => isWanted(places.length));
+    yield* [...found].filter(([, places]) => places.length > 1);
   }
-}
-
-/**
- * Returns [id, folder] for each credit leg of a cross-unit transfer that has no debit leg with the
- * same id, accounts and amount. In honest books, these were in flight at one end of the period.
- */
-async function loneFarLegs(logs, count) {
-  // A credit (far) leg counts twice, so that only one leg of each kind gives a count of 3.
-  const eachLeg = async (look) => {
-    for (const log of logs)
-      await eachRecord(log, (entry) => {
-        const leg = entry[AT.kind] === KIND.transfer ? entry[AT.leg] : BOTH;
-        if (leg === HOME || leg === FAR) look(entry.subarray(AT.id, AT.pendingId), null);
-        if (leg === FAR) look(entry.subarray(AT.id, AT.pendingId), log.folder);
-      });
-  };
-  const legs = [];
-  for await (const [key, places] of repeatedKeys(2 * count, eachLeg, (times) => times !== 3)) {
-    const id = Uint8Array.from(key.slice(0, 16), (char) => char.charCodeAt(0));
-    for (const folder of places) if (folder !== null) legs.push([id, folder]);
-  }
-  return legs;
 }
 
 /**
@@ -1861,14 +2025,15 @@ async function loneFarLegs(logs, count) {
  * warning, because a client that reuses an id for accounts in different units gets both transfers
  * booked.
  */
-async function checkIds(claims, logs) {
+async function checkIds(claims, logs, unmatched) {
   const sizes = logs.map(({ files, folder }) => files.sizes.get(`${folder}/records.bin`));
   const count = sizes.reduce((sum, size) => sum + size) / ENTRY_BYTES;
-  const lone = logs.length > 1 ? await loneFarLegs(logs, count) : [];
   // A cross-unit transfer is counted in the unit of its debit account, if the records have that
   // leg.
   const eachKey = async (look) => {
-    for (const [id, folder] of lone) look(id, { folder, isFar: true });
+    for (const { transfer, to, legs } of unmatched.byKey.values())
+      for (let i = legs; i < 0; i += 1)
+        look(transfer.subarray(0, 16), { folder: `unit-${to}`, isFar: true });
     for (const log of logs)
       await eachRecord(log, (entry) => {
         const [kind, leg] = [entry[AT.kind], entry[AT.leg]];
@@ -2167,7 +2332,7 @@ function lastHeads(logs) {
 function withHeads(logs, heads) {
   const units = [...logs.values()].filter(({ folder }) => folder !== 'epochs');
   return units.map((log) => {
-    const head = heads[Number(log.folder.slice('unit-'.length)) - 1];
+    const head = heads[log.unit - 1];
     must(head !== undefined, 'unit_missing', log.folder);
     return [log, head];
   });
@@ -2191,7 +2356,7 @@ async function checkBound(logs, areAll) {
     sizes.push(`${size} leaves of ${log.folder}`);
   }
   const { size } = logs.get('epochs').checkpoint;
-  return [`the first ${size} epochs bind what the units' logs begin with: ${sizes.join(', ')}`];
+  return [`epoch ${size} binds what the units' logs begin with: ${sizes.join(', ')}`];
 }
 
 /**
@@ -2446,24 +2611,19 @@ export async function verifyBundle(bundle, options = {}) {
     await claims.check('older checkpoint', 'since', () => checkSince(logs, bytes, formerPolicy));
   if (options.witnesses !== undefined)
     await claims.check('all logs', 'witnesses', () => checkWitnesses(claims, logs, options));
+  const units = inScope.map((folder) => logs.get(folder));
+  let unmatched;
   if (kind === 'transfer') {
-    const found = new Set();
-    for (const folder of inScope)
-      found.add(await claims.check(folder, kind, () => checkTransfer(logs.get(folder), transfer)));
-    found.delete(undefined);
-    if (found.size > 1)
-      claims.warn('all units', 'id_reused', `${found.size} different transfers have this id`);
+    await checkTransferIn(claims, units, transfer);
   } else if (hasPeriod) {
-    await checkUnits(claims, logs, info);
+    unmatched = await checkUnits(claims, logs, info);
     const rest = `the checkpoint also covers the epochs up to ${size}, whose records you have not seen and which could contradict these`;
     if (kind === 'all' && info.toEpoch < size) claims.warn('epochs', 'beyond_period', rest);
   } else if (since.length === 0) {
     await claims.check('bundle', kind, () => must(false, 'since_needed'));
   }
-  if (['all', 'ledger', 'account'].includes(kind) && end().verdict !== 'FAILED') {
-    const units = inScope.map((folder) => logs.get(folder));
-    await claims.check('all units', 'ids', () => checkIds(claims, units));
-  }
+  if (hasRecords(info.scope) && end().verdict !== 'FAILED')
+    await claims.check('all units', 'ids', () => checkIds(claims, units, unmatched));
   const noteLogs = new Map();
   for (const unit of info.notes ?? [])
     noteLogs.set(unit, await openLog(`notes-${unit}`, `unit-${unit}`));

@@ -146,7 +146,7 @@ describe('a bundle', () => {
     for (let first = 0; first < last; first += 1) {
       const moved = withFile(ledger, path, (bytes) => swappedRecords(bytes, first));
       const code = await outcomeOf(signedAgain(moved, logs), { policy });
-      expect(['record_order', 'balance_range']).toContain(code);
+      expect(['record_order', 'balance_range', 'account_missing']).toContain(code);
     }
   });
 

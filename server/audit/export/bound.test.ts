@@ -181,20 +181,25 @@ it.each([
   [555n, 'VERIFIED'],
   [10n, 'VERIFIED id_reused'],
   [20n, 'VERIFIED id_reused'],
-])('the far leg of transfer 555 with the id %i gives %s', async (id, expected) => {
-  const slots = slotsOf(8n, 9n);
-  const [home, far] = [new MadeUpUnit(1, slots), new MadeUpUnit(2, slots)];
-  for (const account of [1n, 2n, clearingId(1, 2)]) home.account(account);
-  for (const account of [8n, 9n, clearingId(1, 1)]) far.account(account);
-  const sent = { id: 555n, debit: 1n, credit: 9n, amount: 1n, moves: [0n, 1n] } as const;
-  home.transfer({ ...sent, id: 10n, credit: 2n });
-  far.transfer({ ...sent, id: 20n, debit: 8n });
-  home.transfer({ ...sent, leg: RowKind.reservation, otherUnit: 2, moves: [1n, 0n] });
-  home.transfer({ ...sent, leg: RowKind.debitSide, otherUnit: 2, moves: [-1n, 1n] });
-  far.transfer({ ...sent, id, leg: RowKind.creditSide, otherUnit: 1 });
-  for (const unit of [home, far]) unit.seal(1);
-  expect(await outcome(filesOf(madeUpLogs([home, far], 1), {}))).toBe(expected);
-});
+])(
+  "in a ledger's bundle, the far leg of transfer 555 with the id %i gives %s",
+  async (id, expected) => {
+    const slots = slotsOf(8n, 9n);
+    const [home, far] = [new MadeUpUnit(1, slots), new MadeUpUnit(2, slots)];
+    for (const account of [1n, 2n, clearingId(1, 2)]) home.account(account);
+    for (const account of [8n, 9n, clearingId(1, 1)]) far.account(account);
+    const sent = { id: 555n, debit: 1n, credit: 9n, amount: 1n, moves: [0n, 1n] } as const;
+    home.transfer({ ...sent, id: 10n, credit: 2n });
+    far.transfer({ ...sent, id: 20n, debit: 8n });
+    home.transfer({ ...sent, leg: RowKind.reservation, otherUnit: 2, moves: [1n, 0n] });
+    home.transfer({ ...sent, leg: RowKind.debitSide, otherUnit: 2, moves: [-1n, 1n] });
+    far.transfer({ ...sent, id, leg: RowKind.creditSide, otherUnit: 1 });
+    for (const unit of [home, far]) unit.seal(1);
+    expect(
+      await outcome(filesOf(madeUpLogs([home, far], 1), { scope: { kind: 'ledger', ledger: 1 } })),
+    ).toBe(expected);
+  },
+);
 
 it.each(['account', 'balance'] as const)('a spread %s needs each of its parts', async (kind) => {
   const account = 2n ** 128n - 2n ** 65n + 5n;

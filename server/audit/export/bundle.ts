@@ -33,6 +33,11 @@ const VERSION_NOTES = 3;
  * checkpoint. Used only when they are needed.
  */
 const VERSION_LINKED = 4;
+/**
+ * Format version of an audit export (bundle) of all books that lists the cross-unit transfers in flight
+ * at the start of its period, so that the verifier can match each one.
+ */
+const VERSION_OPENING = 5;
 
 /**
  * Streams the files of an audit export (bundle) as chunks, each file's in order, in bounded memory.
@@ -105,6 +110,8 @@ function* partsOf(
   const continued = [...bound].filter((epoch) => epoch < epochs.size);
   const lastEpoch = hasCut ? toEpoch : epochs.size;
   const linked = continued.filter((epoch) => needsSeal(scope, fromEpoch, lastEpoch, epoch));
+  const withOpening =
+    scope.kind === 'all' && fromEpoch > 0 && scopeUnits.length > 1 && !logs.hasOlderReplicas;
   const units: { unit: number; fromTime: string; toTime: string }[] = [];
   const notes = request.notes === true ? new NotesExport() : null;
   let version = VERSION;
@@ -115,6 +122,7 @@ function* partsOf(
     const own = {
       since: since.get(`unit-${unit}`) ?? [],
       ...(linked.length > 0 && { linked }),
+      ...(withOpening && { withOpening }),
       archived: given && {
         leaf: given.leaf,
         entry: toBase64(given.entry),
@@ -150,8 +158,9 @@ function* partsOf(
   }
   const noted = notes === null ? undefined : yield* notes.parts(logs, epochs.size);
   const about = { scope, fromEpoch, toEpoch: lastEpoch, units, notes: noted };
-  if (isLinked)
-    yield* infoFiles(logs, VERSION_LINKED, { ...about, since: continued.sort((a, b) => a - b) });
+  const withLinks = { ...about, since: continued.sort((a, b) => a - b) };
+  if (withOpening) yield* infoFiles(logs, VERSION_OPENING, withLinks);
+  else if (isLinked) yield* infoFiles(logs, VERSION_LINKED, withLinks);
   else yield* infoFiles(logs, notes === null ? version : VERSION_NOTES, about);
 }
 

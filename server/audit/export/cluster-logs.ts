@@ -15,6 +15,8 @@ export interface ClusterLogs {
    * cluster's.
    */
   readonly isRestored: boolean;
+  /** Whether a replica may be on release 0.5.0, which refuses the requests' newer fields. */
+  readonly hasOlderReplicas?: boolean;
   readonly epochs: AuditStore;
   /** Returns the units that may have the account, ascending, or all units for null. */
   readonly unitsOf: (account: bigint | null) => readonly number[];

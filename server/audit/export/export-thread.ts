@@ -12,7 +12,7 @@ import type { CrossingsOf } from './unit-requests.ts';
  * of all units' audit logs at a cluster-wide snapshot, or another server's request about one unit.
  */
 export type ExportTask = { readonly place: LogsLocation; readonly self: number } & (
-  | { readonly request: BundleRequest; readonly sealed: number }
+  | { readonly request: BundleRequest; readonly sealed: number; readonly hasOlderReplicas: boolean }
   | { readonly cut: CutTask }
   | { readonly headsAt: number }
   | { readonly unit: number; readonly unitRequest: Uint8Array }

@@ -1,5 +1,6 @@
 import type { BundleRequest } from '../../../ledger/audit/bundle/request.ts';
 import type { BackupRequest } from '../../../ledger/backup/cut.ts';
+import { RuleVersion } from '../../../ledger/layout.ts';
 import { EvenkeelError } from '../../core/error.ts';
 import { overloaded } from '../../core/gateway/admission.ts';
 import { cutSettingsOf } from './cut-settings.ts';
@@ -84,7 +85,8 @@ export class AuditExports {
    */
   export(request: BundleRequest): ExportChunks {
     this.#options.assertEpochs();
-    return this.#begin({ ...this.#own, request, sealed: this.#sealed });
+    const hasOlderReplicas = !this.#options.core.version.supports(RuleVersion.fullerExports);
+    return this.#begin({ ...this.#own, request, sealed: this.#sealed, hasOlderReplicas });
   }
 
   /**

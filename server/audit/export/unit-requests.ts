@@ -50,6 +50,8 @@ const requestSchema = z.discriminatedUnion('kind', [
     since: texts,
     // Numbers of older balance snapshots that must be proved in the folder.
     linked: counts.optional(),
+    // Whether to add the content of the seal at `fromEpoch`.
+    withOpening: z.literal(true).optional(),
     archived: z.object({ leaf: count, entry: z.base64(), tile: z.base64() }).optional(),
   }),
   // Ids, keys and entries are Latin-1 strings, with 1 character per byte.

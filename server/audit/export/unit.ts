@@ -51,6 +51,8 @@ export function* unitFolder(
   for (const one of sizes) yield* log.consistency(one);
   const hasCut = scope.kind !== 'transfer' && scope.kind !== 'consistency';
   if (hasCut) yield* exportUnit(logged, log, scope, from, to);
+  if (request.withOpening)
+    yield { path: `${log.folder}/content-from.bin`, bytes: bytesOf(from!.content) };
   for (const epoch of request.linked ?? []) {
     const older = sealAt(store, epoch);
     yield* seal(logged, log, `seal-${epoch}`, older);

@@ -95,7 +95,11 @@ function* partsOf(task: ExportTask): Generator<BundlePart> {
     const logs = { ...epochs, ask };
     yield* 'cut' in task
       ? exportCut(logs, task.cut)
-      : exportBundle(logs, task.request, task.sealed);
+      : exportBundle(
+          { ...logs, hasOlderReplicas: task.hasOlderReplicas },
+          task.request,
+          task.sealed,
+        );
   } catch (error) {
     // Other servers' refusals come with their codes, and say nothing about this server's files.
     if (epochs !== undefined && error instanceof EvenkeelError) throw error;

@@ -22,7 +22,7 @@ const NS = z
  * them.
  */
 const BUNDLE_SCHEMA = z.object({
-  version: z.literal([1, 2, 3, 4]),
+  version: z.literal([1, 2, 3, 4, 5]),
   /**
    * Printable ASCII only, because reports embed the name in text where a line break could inject
    * content.
