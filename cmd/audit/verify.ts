@@ -44,6 +44,11 @@ export function register(audit: Command): void {
       'accept that witnesses saw more of this former cluster than its successor has; repeatable',
       addValue,
     )
+    .option(
+      '--retired <cluster>',
+      "accept that this cluster's logs are not closed, because the witnesses' operators have removed them; repeatable",
+      addValue,
+    )
     .option('--explain', 'show details of what failed')
     .option('--json', 'print JSON')
     .action(async (folder: string, { json }: { json?: true }, command: Command) => {

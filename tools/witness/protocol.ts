@@ -21,7 +21,7 @@ export interface Witness {
  * Error codes which mean that the witness has certainly not cosigned, and that retrying will not
  * help.
  */
-const REFUSALS = ['witness_fork', 'witness_unregistered', 'witness_refused'];
+const REFUSALS = ['witness_fork', 'witness_closed', 'witness_unregistered', 'witness_refused'];
 
 export function isWitnessRefusal(error: unknown): boolean {
   return error instanceof FailedError && REFUSALS.includes(error.facts.code!);
@@ -52,7 +52,7 @@ export async function addCheckpoint(
   );
   const reply = `${witness.url} answered ${status} ${JSON.stringify(text.trim().slice(0, 100))} for ${origin}`;
   if (status === 200) return addCosignatures(witness, checkpoint, text, reply);
-  const size = status === 409 && /^\d{1,15}\n?$/.test(text) ? Number(text) : null;
+  const size = status === 409 && /^\d{1,16}\n?$/.test(text) ? Number(text) : null;
   if ((status === 422 || size === oldSize) && oldSize > 0)
     throw forkError(origin, `other first ${oldSize} leaves (${witness.url} answered ${status})`);
   if (size !== null && size !== oldSize) return size;

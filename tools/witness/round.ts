@@ -1,19 +1,22 @@
 // In a round, one external witness cosigns the newest checkpoint of every audit log. The
 // cluster-wide log alone, which has the units' roots at each snapshot, would not do: a witness does
 // not read its entries, so two of them could name different histories of a unit.
-// Checkpoints and proofs come from an ordinary audit export of the scope `consistency`, so no
-// server knows about witnesses, or ever waits for one.
 
-import {
-  parseCheckpoint,
-  type SignedCheckpoint,
-  verifyConsistency,
-} from '../../ledger/audit/bundle/verify.mjs';
-import { formatCheckpoint } from '../../ledger/audit/checkpoint.ts';
-import { formatNote } from '../../ledger/audit/note.ts';
+import { CLOSED_SIZE, verifyConsistency } from '../../ledger/audit/bundle/verify.mjs';
+import { formatNote, parseNote } from '../../ledger/audit/note.ts';
 import { FailedError } from '../terminal/exit.ts';
+import { closeCluster, closedHeadOf, withClosingKeys } from './closing.ts';
 import { addCheckpoint, forkError, isWitnessRefusal, type Witness } from './protocol.ts';
-import type { WitnessState, WitnessStateFile } from './state.ts';
+import {
+  type CheckpointSource,
+  clusterOf,
+  headOf,
+  logsIn,
+  proofsFrom,
+  unsigned,
+  type WitnessedLog,
+} from './source.ts';
+import { frontierKey, type LogClosing, type WitnessState, type WitnessStateFile } from './state.ts';
 
 /**
  * Maximum number of attempts to have a witness cosign all audit logs. A witness refuses a request
@@ -22,24 +25,12 @@ import type { WitnessState, WitnessStateFile } from './state.ts';
  */
 const ATTEMPTS_MAX = 3;
 
-/** A cluster's audit logs, as the source of the checkpoints that a witness cosigns. */
-export interface CheckpointSource {
-  readonly clusterId: string;
-  /**
-   * Exports each log's newest checkpoint, with consistency proofs from the checkpoints `since`, as
-   * an audit bundle. Returns its files by path.
-   */
-  consistency(since: readonly string[]): Promise<ReadonlyMap<string, string>>;
-}
-
-/**
- * One audit log's checkpoint with a witness's cosignatures, as an item of the file for auditors
- * (docs/reference/audit-format.md).
- */
-export interface WitnessedLog {
-  readonly checkpoint: string;
-  /** The Merkle consistency proofs that lead to the checkpoint, by the older tree size. */
-  readonly proofs: Readonly<Record<number, readonly string[]>>;
+/** What to do in a round, besides having the newest checkpoints cosigned. */
+export interface RoundOptions {
+  /** An earlier audit export, for which to produce evidence that the witness has seen it. */
+  readonly bundle?: { readonly checkpoint: string; readonly fromEpoch: number } | undefined;
+  /** Ids of former clusters whose logs to close in favour of this one. That can't be undone. */
+  readonly close?: readonly string[] | undefined;
 }
 
 /** The result of having one witness cosign all audit logs. */
@@ -48,60 +39,106 @@ export interface WitnessRound {
    * The number of the cluster-wide snapshot (epoch) up to which the witness has cosigned the logs.
    */
   readonly epoch: number;
-  readonly logs: readonly WitnessedLog[];
+  /** The content of the file for auditors (docs/reference/audit-format.md). */
+  readonly evidence: {
+    readonly version: 1;
+    readonly logs: readonly WitnessedLog[];
+    readonly closed: readonly LogClosing[];
+    readonly earlier: readonly string[];
+  };
   /**
    * Ids of earlier clusters, replaced after a disaster, for which the current audit logs can't be
    * proved to begin with everything that the witness saw.
    */
   readonly notContinued: readonly string[];
+  /** Ids of earlier clusters whose logs the witness would still cosign. */
+  readonly notClosed: readonly string[];
 }
 
-const headOf = (note: string): SignedCheckpoint => parseCheckpoint(Buffer.from(note));
-const clusterOf = (note: string): string => note.split('/')[1]!;
-
-/**
- * Has one external witness cosign the newest checkpoint of every audit log, and records that in
- * `file`. To produce evidence for an earlier audit export, pass that export's checkpoint of the
- * cluster-wide log as `bundled`. The result then also proves that the cosigned log extends it.
- */
+/** Has one external witness cosign the newest checkpoint of every audit log, and records that in `file`. */
 export async function witnessOnce(
   witness: Witness,
   file: WitnessStateFile,
   logs: CheckpointSource,
-  bundled?: string,
+  { bundle, close = [] }: RoundOptions = {},
 ): Promise<WitnessRound> {
   const unlock = file.lock(witness.timeoutMs);
   try {
     const state = file.read();
+    const save = (): void => file.write(state);
     for (const [origin, note] of Object.entries(state.offered))
       if ((await cosignAgain(witness, note)) !== null) state.cosigned[origin] = note;
-    const predecessors = Map.groupBy(Object.values(state.cosigned), clusterOf);
-    // Predecessor clusters matter only in their successor's first round, and to auditors.
-    if (predecessors.delete(logs.clusterId) && bundled === undefined) predecessors.clear();
-    const since = bundled === undefined ? [] : [bundled];
-    if (bundled !== undefined) await assertOwn(logs, bundled);
-    const notContinued = new Set<string>();
-    for (const [cluster, notes] of predecessors) {
-      const heads = notes.map(headOf).map(({ origin, size, root }) => unsigned(origin, size, root));
-      if ((await proofsFrom(logs, heads)) === null) notContinued.add(cluster);
-      else since.push(...heads);
-    }
-    const own = await cosignNewest(witness, logs, since, state, () => file.write(state));
-    // A fresh cosignature shows auditors that the witness has seen no more of a predecessor's log.
-    const ended: WitnessedLog[] = [];
-    for (const note of [...predecessors.values()].flat()) {
-      const checkpoint = await cosignAgain(witness, note);
-      if (checkpoint === null) notContinued.add(clusterOf(note));
-      ended.push({ checkpoint: checkpoint ?? note, proofs: {} });
-    }
+    // Former clusters matter only in their successor's first round, and to auditors.
+    const isFirst = !Object.keys(state.cosigned).map(clusterOf).includes(logs.clusterId);
+    const tellsOfFormers = isFirst || bundle !== undefined || close.length > 0;
+    if (bundle !== undefined) await assertOwn(logs, bundle.checkpoint);
+    if (close.length > 0)
+      await withClosingKeys({ witness, logs, state, save }, close, async (job) => {
+        // A successor must be known to the witness, so that it can be closed in its turn.
+        await cosignNewest(witness, logs, [], state, save);
+        for (const former of close) await closeCluster(job, former);
+      });
+    const { since, open, notContinued } = await formersOf(
+      tellsOfFormers ? state : NO_FORMERS,
+      logs,
+    );
+    if (bundle !== undefined) since.push(bundle.checkpoint);
+    const own = await cosignNewest(witness, logs, since, state, save);
+    file.addToHistory(
+      state,
+      own.map(({ checkpoint }) => withoutOwnSignatures(checkpoint)),
+      Date.now(),
+    );
+    save();
+    const rounds = bundle === undefined ? [] : file.history();
     return {
       epoch: headOf(own[0]!.checkpoint).size,
-      logs: [...own, ...ended],
-      notContinued: [...notContinued],
+      evidence: {
+        version: 1,
+        logs: [...own, ...open.map((checkpoint) => ({ checkpoint, proofs: {} }))],
+        closed: Object.values(state.closings).filter(({ checkpoint }) => checkpoint !== undefined),
+        earlier: rounds.flatMap(([epochs, ...units]) =>
+          headOf(epochs!).size > bundle!.fromEpoch ? units : [],
+        ),
+      },
+      notContinued,
+      notClosed: [...new Set(open.map(clusterOf))],
     };
   } finally {
     unlock();
   }
+}
+
+const NO_FORMERS = { cosigned: {}, closings: {} };
+
+/**
+ * Returns what the witness has seen of former clusters: the checkpoints that the current logs extend
+ * (`since`), the last ones of logs that are not closed (`open`), and the clusters not continued.
+ */
+async function formersOf(
+  { cosigned, closings }: Pick<WitnessState, 'cosigned' | 'closings'>,
+  logs: CheckpointSource,
+): Promise<{ since: string[]; open: string[]; notContinued: string[] }> {
+  const open = Object.entries(cosigned).flatMap(([origin, note]) =>
+    clusterOf(origin) === logs.clusterId || closings[origin]?.checkpoint ? [] : note,
+  );
+  const closed = Object.entries(closings).flatMap(([origin, closing]) =>
+    closing.checkpoint && closing.size > 0 ? closedHeadOf(origin, closing) : [],
+  );
+  const [since, notContinued]: [string[], string[]] = [[], []];
+  for (const [cluster, heads] of Map.groupBy([...open, ...closed], clusterOf)) {
+    if ((await proofsFrom(logs, heads)) === null) notContinued.push(cluster);
+    else since.push(...heads);
+  }
+  return { since, open, notContinued };
+}
+
+function withoutOwnSignatures(checkpoint: string): string {
+  const { text, signatures } = parseNote(checkpoint);
+  return formatNote({
+    text,
+    signatures: signatures.filter(({ name }) => !name.startsWith('evenkeel/')),
+  });
 }
 
 async function cosignNewest(
@@ -124,12 +161,18 @@ async function cosignNewest(
     state.offered = Object.fromEntries(
       newest.map(({ checkpoint }) => [headOf(checkpoint).origin, checkpoint]),
     );
+    for (const { checkpoint, frontiers } of newest) {
+      const { origin, size } = headOf(checkpoint);
+      if (frontiers[size]) state.frontiers[frontierKey(origin, size)] = frontiers[size];
+    }
+    dropUnusedFrontiers(state);
     save();
     const cosigned: WitnessedLog[] = [];
     for (const { checkpoint, proofs } of newest) {
       const { origin, size } = headOf(checkpoint);
       const old = sizes.get(origin) ?? 0;
       const reply = await addCheckpoint(witness, checkpoint, old, proofs[old]);
+      if (reply === CLOSED_SIZE) throw closedError(origin);
       sizes.set(origin, typeof reply === 'number' ? reply : size);
       if (typeof reply === 'number') continue;
       state.cosigned[origin] = checkpoint;
@@ -143,6 +186,21 @@ async function cosignNewest(
   throw new FailedError(`${witness.url} answered 409 with another size ${ATTEMPTS_MAX} times`, {
     code: 'witness_refused',
     hint: 'run one job for each witness, and give all commands for it the same --state',
+  });
+}
+
+function dropUnusedFrontiers(state: WitnessState): void {
+  const heads = [...Object.values(state.cosigned), ...Object.values(state.offered)].map(headOf);
+  const used = new Set(heads.map(({ origin, size }) => frontierKey(origin, size)));
+  state.frontiers = Object.fromEntries(
+    Object.entries(state.frontiers).filter(([key]) => used.has(key)),
+  );
+}
+
+function closedError(origin: string): FailedError {
+  return new FailedError(`the witness has closed ${origin} in favour of another cluster`, {
+    code: 'witness_closed',
+    hint: 'this cluster was restored or promoted elsewhere: stop it, and point the job at its successor',
   });
 }
 
@@ -161,30 +219,6 @@ async function cosignAgain(witness: Witness, note: string): Promise<string | nul
   }
 }
 
-/**
- * Builds a stand-in checkpoint with a dummy signature, to ask the servers for a Merkle consistency
- * proof from `size`. A witness reports only the size that it last saw. That is enough, because the
- * servers ignore the signature, and need `root` only for an earlier cluster's log.
- */
-function unsigned(origin: string, size: number, root: Uint8Array = new Uint8Array(32)): string {
-  const signatures = [{ name: 'none', keyId: 0, signature: new Uint8Array(1) }];
-  return formatNote({ text: formatCheckpoint({ origin, size, root }), signatures });
-}
-
-/**
- * Returns each log's newest checkpoint with consistency proofs from `since`, or null if the servers
- * can't prove those.
- */
-function proofsFrom(
-  logs: CheckpointSource,
-  since: readonly string[],
-): Promise<WitnessedLog[] | null> {
-  return logs.consistency(since).then(logsIn, (error: Error) => {
-    if (/\b(log_unknown|archived|no_checkpoint): /.test(error.message)) return null;
-    throw error;
-  });
-}
-
 async function assertOwn(logs: CheckpointSource, bundled: string): Promise<void> {
   const [epochs] =
     (clusterOf(bundled) === logs.clusterId && (await proofsFrom(logs, [bundled]))) || [];
@@ -200,19 +234,4 @@ async function assertOwn(logs: CheckpointSource, bundled: string): Promise<void>
   } catch {
     throw foreign;
   }
-}
-
-/**
- * Extracts each log's checkpoint and consistency proofs from an audit export's files. The
- * cluster-wide log comes first, before the units' logs.
- */
-function logsIn(files: ReadonlyMap<string, string>): WitnessedLog[] {
-  const logs = new Map<string, { checkpoint: string; proofs: Record<number, string[]> }>();
-  for (const [path, text] of files) {
-    const [folder = '', name = ''] = path.split('/');
-    const [, size] = /^consistency-(\d+)$/.exec(name) ?? [];
-    if (name === 'checkpoint') logs.set(folder, { checkpoint: text, proofs: {} });
-    else if (size !== undefined) logs.get(folder)!.proofs[Number(size)] = text.trim().split('\n');
-  }
-  return [...logs.values()];
 }

@@ -1,8 +1,8 @@
-import { existsSync, mkdirSync } from 'node:fs';
+import { appendFileSync, existsSync, mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { z } from 'zod';
 import { parseCheckpoint } from '../../ledger/audit/bundle/verify.mjs';
-import { parseOrNull, writeAtomic } from '../../server/system/files/atomic-file.ts';
+import { parseOrNull, writeAtomicText } from '../../server/system/files/atomic-file.ts';
 import { lockFolder } from '../../server/system/files/data-folder.ts';
 import { readTextFile } from '../../server/system/text/text-file.ts';
 import { FailedError } from '../terminal/exit.ts';
@@ -15,6 +15,20 @@ const checkpoints = z.record(
   z.string(),
   z.string().refine((note) => parseCheckpoint(Buffer.from(note)).size > 0),
 );
+
+const hashes = z.array(z.base64());
+
+/** How a former cluster's log was closed, as an item of the file for auditors. */
+const closing = z.object({
+  /** The number of leaves that the witness had seen, and the roots of their full subtrees. */
+  size: z.int().min(0),
+  frontier: hashes,
+  successor: z.string(),
+  /** The closed log's checkpoint with the witness's cosignature. Absent until that has arrived. */
+  checkpoint: z.string().optional(),
+});
+
+export type LogClosing = z.infer<typeof closing>;
 
 const schema = z.object({
   version: z.literal(1),
@@ -31,9 +45,28 @@ const schema = z.object({
    * its response be lost.
    */
   offered: checkpoints,
+  /**
+   * The roots of the full subtrees of each checkpoint above, by `frontierKey`. A successor that lacks
+   * the log's last records needs them to close it.
+   */
+  frontiers: z.record(z.string(), hashes).default({}),
+  /** The logs of former clusters that are closed, or being closed, by origin. */
+  closings: z.record(z.string(), closing).default({}),
+  /** The seed, in hex, of the keys that sign closed logs. It is drawn when first needed. */
+  closingSeed: z.hex().length(64).optional(),
+  /** When the first and the last round were added to the history, in ms since 1970. */
+  historyMs: z.object({ first: z.int(), last: z.int() }).optional(),
 });
 
 export type WitnessState = z.infer<typeof schema>;
+
+export const frontierKey = (origin: string, size: number): string => `${origin} ${size}`;
+
+/**
+ * The history gets a round at most once an hour. While it is young, the interval is this fraction of
+ * its age.
+ */
+const HISTORY_INTERVAL = { msMax: 3_600_000, ofAge: 1 / 100 };
 
 /**
  * The file that records which checkpoints one witness has cosigned. The jobs for several witnesses
@@ -59,11 +92,12 @@ export class WitnessStateFile {
 
   read(): WitnessState {
     const file = join(this.#folder, this.#name);
-    if (!existsSync(file)) return { version: 1, cosignedMs: 0, cosigned: {}, offered: {} };
+    if (!existsSync(file))
+      return schema.parse({ version: 1, cosignedMs: 0, cosigned: {}, offered: {} });
     const state = parseOrNull(schema, readTextFile(file));
     if (state !== null) return state;
     const hint =
-      'put back a copy or delete it; only the checkpoints of former clusters are lost with it';
+      'put back a copy or delete it; only what proves the end of former clusters is lost with it';
     throw new FailedError(`${file} is corrupt, or of a later release`, {
       code: 'witness_state_corrupt',
       hint,
@@ -71,6 +105,31 @@ export class WitnessStateFile {
   }
 
   write(state: WitnessState): void {
-    writeAtomic(this.#folder, this.#name, state);
+    writeAtomicText(this.#folder, this.#name, `${JSON.stringify(state, null, 2)}\n`, 0o600);
+  }
+
+  /**
+   * Appends a round's cosigned checkpoints to the history, if one is due. The history shows auditors
+   * how regularly the witness saw the logs.
+   */
+  addToHistory(state: WitnessState, checkpoints: readonly string[], nowMs: number): void {
+    const { first, last } = state.historyMs ?? { first: nowMs, last: 0 };
+    const intervalMs = Math.min(HISTORY_INTERVAL.msMax, (nowMs - first) * HISTORY_INTERVAL.ofAge);
+    if (Math.abs(nowMs - last) < intervalMs) return;
+    // The line break comes first, so that a line that a crash has torn spoils no other.
+    appendFileSync(this.#historyFile, `\n${JSON.stringify(checkpoints)}`);
+    state.historyMs = { first, last: nowMs };
+  }
+
+  /** Returns the checkpoints of each round in the history, oldest first. */
+  history(): string[][] {
+    const lines = existsSync(this.#historyFile) ? readTextFile(this.#historyFile).split('\n') : [];
+    return lines
+      .map((line) => parseOrNull(z.array(z.string()), line))
+      .filter((round) => round !== null);
+  }
+
+  get #historyFile(): string {
+    return join(this.#folder, `${this.#name}.history`);
   }
 }

@@ -144,7 +144,7 @@ export async function makeBundle(
   });
 }
 
-function fromEpochOf(bundle: string): number {
+export function fromEpochOf(bundle: string): number {
   return (JSON.parse(readTextFile(join(bundle, 'bundle.json'))) as { fromEpoch: number }).fromEpoch;
 }
 

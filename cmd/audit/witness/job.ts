@@ -5,7 +5,7 @@ import { misuseOnError } from '../../../tools/terminal/exit.ts';
 import { withProgress } from '../../../tools/terminal/progress.ts';
 import { type WitnessStatus, witnessMetrics } from '../../../tools/witness/metrics.ts';
 import { isWitnessRefusal, type Witness } from '../../../tools/witness/protocol.ts';
-import { type WitnessRound, witnessOnce } from '../../../tools/witness/round.ts';
+import { type RoundOptions, type WitnessRound, witnessOnce } from '../../../tools/witness/round.ts';
 import { WitnessStateFile } from '../../../tools/witness/state.ts';
 import { withRestarts } from '../../cluster/audit-chunks.ts';
 import { type ConnectionFlags, withClient } from '../../cluster/connect.ts';
@@ -32,16 +32,21 @@ export class WitnessJob {
 
   /**
    * Has the cluster sign checkpoints of its audit logs that cover everything booked so far, and has
-   * the witness cosign them. `bundled` is a checkpoint from an earlier audit export. If it is
-   * given, the logs must also be proved to extend it.
+   * the witness cosign them.
    */
-  once(bundled?: string): Promise<WitnessRound> {
+  once(options?: RoundOptions): Promise<WitnessRound> {
     const { url, signal } = this.#witness;
     const beganNs = BigInt(Date.now()) * NS_PER_MS;
     let to: { epoch: number } | null = null;
     const exported = async (since: readonly string[]): Promise<Map<string, string>> => {
       const files = new Map<string, Buffer>();
-      const request = { scope: { kind: 'consistency' }, from: null, to, since } as const;
+      const request = {
+        scope: { kind: 'consistency' },
+        from: null,
+        to,
+        since,
+        frontiers: true,
+      } as const;
       for await (const { path, bytes } of this.#source.chunks(request, signal))
         files.set(path, Buffer.concat([files.get(path) ?? Buffer.alloc(0), bytes]));
       // Later exports of this round reuse the epoch, so that only one seal is taken.
@@ -56,7 +61,7 @@ export class WitnessJob {
         this.#witness,
         this.#file,
         { clusterId, consistency },
-        bundled,
+        options,
       );
       // Report progress like a feed, so that archiving keeps the hashes that the next consistency
       // proofs need.
@@ -69,14 +74,20 @@ export class WitnessJob {
     });
   }
 
-  print({ epoch, notContinued }: WitnessRound): void {
+  print({ epoch, notContinued, notClosed }: WitnessRound): void {
     const { url } = this.#witness;
     for (const cluster of notContinued)
       console.error(
         `warning: the logs can't be shown to begin with all that the witness saw of cluster ${cluster}; tell auditors what was lost`,
       );
+    for (const cluster of notClosed)
+      console.error(
+        `warning: auditors will refuse these logs while the witness would still cosign those of cluster ${cluster}; if that is gone for good, run this once with --close ${cluster}`,
+      );
     const text = `${url} has cosigned all logs up to epoch ${epoch}`;
-    console.log(this.#flags.json ? JSON.stringify({ witness: url, epoch, notContinued }) : text);
+    console.log(
+      this.#flags.json ? JSON.stringify({ witness: url, epoch, notContinued, notClosed }) : text,
+    );
   }
 
   /**

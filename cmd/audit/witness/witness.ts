@@ -8,8 +8,9 @@ import { writeAtomic } from '../../../server/system/files/atomic-file.ts';
 import { MisuseError, misuseOnError } from '../../../tools/terminal/exit.ts';
 import { interruptible } from '../../../tools/terminal/interrupt.ts';
 import { checkListen, parseDuration } from '../../../tools/terminal/parse.ts';
+import type { RoundOptions } from '../../../tools/witness/round.ts';
 import { type ConnectionFlags, withConnection } from '../../cluster/connect.ts';
-import { EXPORT_WAIT_SECONDS, readCheckpoint } from '../export/export-flags.ts';
+import { EXPORT_WAIT_SECONDS, fromEpochOf, readCheckpoint } from '../export/export-flags.ts';
 
 interface Flags extends ConnectionFlags {
   readonly state: string;
@@ -18,6 +19,7 @@ interface Flags extends ConnectionFlags {
   readonly metricsListen?: string;
   readonly bundle?: string;
   readonly output?: string;
+  readonly close?: readonly string[];
 }
 
 const EVERY_MS_MIN = 1_000;
@@ -39,25 +41,32 @@ export function register(audit: Command): void {
         'prove to auditors that the witness has seen this bundle',
       ).conflicts('every'),
     )
-    .option('-o, --output <file>', 'with --bundle: the file for that proof');
+    .option('-o, --output <file>', 'with --bundle: the file for that proof')
+    .addOption(
+      new Option(
+        '--close <cluster>',
+        'after a restore or promotion: end the logs of this former cluster for good; repeatable',
+      )
+        .argParser((text, before: string[] = []) => [...before, clusterIdOf(text)])
+        .conflicts('every'),
+    );
   withConnection(command, EXPORT_WAIT_SECONDS).action(run);
 }
 
 async function run(address: string, flags: Flags): Promise<void> {
   const { output, metricsListen } = flags;
-  const [url, key, everyMs, bundled] = [
+  const [url, key, everyMs, bundle] = [
     urlOf(address),
     keyOf(flags),
     intervalOf(flags),
-    bundledOf(flags),
+    bundleOf(flags),
   ];
   const { WitnessJob } = await import('./job.ts');
   await interruptible(async (signal) => {
     const job = new WitnessJob({ url, key, signal, timeoutMs: flags.wait.ms }, flags.state, flags);
     if (everyMs !== null) return job.repeat(everyMs, metricsListen);
-    const round = await job.once(bundled);
-    if (output !== undefined)
-      writeAtomic(dirname(output), basename(output), { version: 1, logs: round.logs });
+    const round = await job.once({ bundle, close: flags.close });
+    if (output !== undefined) writeAtomic(dirname(output), basename(output), round.evidence);
     job.print(round);
   });
 }
@@ -94,7 +103,14 @@ function intervalOf({ every, metricsListen }: Flags): number | null {
   throw new MisuseError(`--every takes 1s to 24h, got '${every}'`);
 }
 
-function bundledOf({ bundle, output }: Flags): string | undefined {
+function clusterIdOf(text: string): string {
+  if (/^[0-9a-f]{32}$/.test(text)) return text;
+  throw new MisuseError(
+    `--close takes a cluster's id of 32 hex digits, as in its policy, got '${text}'`,
+  );
+}
+
+function bundleOf({ bundle, output }: Flags): RoundOptions['bundle'] {
   if (bundle === undefined && output === undefined) return undefined;
   if (bundle === undefined || output === undefined)
     throw new MisuseError('--bundle and --output need each other');
@@ -105,5 +121,6 @@ function bundledOf({ bundle, output }: Flags): string | undefined {
     if (statSync(output, { throwIfNoEntry: false })?.isFile() === false)
       throw new Error('it is not a file');
   });
-  return readCheckpoint(join(bundle, 'epochs', 'checkpoint'), '--bundle');
+  const checkpoint = readCheckpoint(join(bundle, 'epochs', 'checkpoint'), '--bundle');
+  return { checkpoint, fromEpoch: misuseOnError(`--bundle ${bundle}`, () => fromEpochOf(bundle)) };
 }

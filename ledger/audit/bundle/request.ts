@@ -35,6 +35,11 @@ export interface BundleRequest {
    * archived them.
    */
   readonly archived?: readonly ArchivedEntry[];
+  /**
+   * Whether to add each log's frontier (the roots of its full subtrees) at its checkpoint and at those
+   * in `since`. Only for the scope `consistency`.
+   */
+  readonly frontiers?: boolean;
 }
 
 export interface ArchivedEntry {

@@ -32,6 +32,7 @@ export interface VerifyOptions {
   readonly witnesses?: Uint8Array;
   readonly witnessed?: readonly Uint8Array[];
   readonly acceptLost?: readonly string[];
+  readonly retired?: readonly string[];
 }
 
 export interface NoteKey {
@@ -77,6 +78,17 @@ export function verifyConsistency(
   newRoot: Uint8Array,
   proof: readonly Uint8Array[],
 ): void;
+/** The size of a log that is closed at a witness. */
+export const CLOSED_SIZE: number;
+/**
+ * Closes a log in favour of the `successor` cluster. Returns its roots before (`head`) and after, and
+ * the consistency proof between them.
+ */
+export function closedLog(
+  size: number,
+  frontier: readonly Uint8Array[],
+  successor: string,
+): { head: Uint8Array; root: Uint8Array; proof: Uint8Array[] };
 export function rootOfSome(
   size: number,
   numbers: readonly number[],

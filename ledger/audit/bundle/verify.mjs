@@ -34,11 +34,15 @@ const REASONS = {
   file_missing: 'a file is missing',
   file_unlisted: 'a file is not in the manifest',
   file_unproved: 'nothing proves what this file says',
+  former_open:
+    "a witness could still cosign another cluster's logs of these books, and so a second past; have the bank close them with 'audit witness --close'",
   key_form: 'not a verifier key, or its id is not its own',
   key_type: 'only Ed25519 keys can be checked here, so ask the owner for one',
   key_unusable: 'not an Ed25519 key, or no Ed25519 here: use a newer Node or browser',
   leaf_unbound:
     "a record lies beyond the bundle's last epoch, so it could still be changed; ask for a new bundle",
+  log_closed:
+    'the bank has closed these logs in favour of another cluster; ask for a bundle of that one',
   log_foreign: 'this is of another log',
   log_forked:
     'the older log is not a prefix of this one: something was changed after it had been shown',
@@ -1322,6 +1326,13 @@ class LogFolder {
    * is null if it is missing from the folder.
    */
   older = [];
+  /** The period's ends in this unit: { from, to, sealFrom, sealTo }. Set once they are proved. */
+  range = null;
+  /** In a bundle of all books: the period's seals, as { size, time }, and the time of its first record. */
+  seals = [];
+  begin = null;
+  /** The cosignatures of the auditor's witnesses on this log, as { size, time }. */
+  sightings = [];
 
   constructor(files, folder, checkpoint, claims) {
     Object.assign(this, { files, folder, checkpoint, claims });
@@ -1575,6 +1586,7 @@ class Replay {
       while (this.stops.length > 0 && big(entry, AT.time, 2) > this.stops[0].seal.lastRow)
         this.#passStop();
       if (this.lastSeal !== null) mustFollowSeal(entry, this.lastSeal);
+      if ((u16(entry, AT.flags) & FLAG.imported) === 0) this.log.begin ??= big(entry, AT.time, 2);
       const moved = this.accounts.post(entry, leaf);
       must(moved >= (this.hasBothSides ? 2 : 1), 'account_missing');
       this.postings += moved;
@@ -1619,6 +1631,8 @@ class Replay {
     mustAscend(this.lastSeal, seal);
     this.lastSeal = seal;
     this.sealBefore = index + 1;
+    this.log.seals.push({ size: index + 1, time: seal.timestamp });
+    this.log.begin ??= seal.timestamp;
     await this.#checkContent(seal);
   }
 
@@ -2418,26 +2432,65 @@ function parseWitnesses(bytes) {
   return list;
 }
 
+/** The size of a closed log. No real log comes near it. */
+export const CLOSED_SIZE = 2 ** 52;
+
 /**
- * Parses a witness's file into its checkpoints by origin, each with its consistency proofs and the
- * time at which each of `keys` cosigned it.
+ * Closes a log of `size` leaves, whose full subtrees have the roots `frontier`, by filling it up to
+ * CLOSED_SIZE with a leaf that names the `successor` cluster. A witness that has cosigned the result
+ * can cosign neither a further record nor another successor. Returns the roots before (`head`) and
+ * after, and the consistency proof between them.
+ */
+export function closedLog(size, frontier, successor) {
+  must(Number.isInteger(size) && size >= 0 && size < CLOSED_SIZE, 'number');
+  const [head, lefts, proof] = [new Log(size, frontier).root(), [...frontier], []];
+  let padding = leafHash(utf8.encode(`evenkeel closed v1\n${successor}\n`));
+  let root = padding;
+  for (let width = 1; width < CLOSED_SIZE; width *= 2) {
+    const left = isOdd(Math.floor(size / width)) ? lefts.pop() : null;
+    if (proof.length > 0) proof.push(left ?? padding);
+    // A proof omits the old root if that is a full subtree.
+    else if (left !== null) proof.push(...(size === width ? [] : [left]), padding);
+    root = left === null ? nodeHash(root, padding) : nodeHash(left, root);
+    padding = nodeHash(padding, padding);
+  }
+  return { head, root, proof };
+}
+
+/** Parses a checkpoint, and adds the time (ns) at which each of `keys` has cosigned it. */
+async function readCosigned(text, keys) {
+  const { origin, size, root, note } = parseCheckpoint(utf8.encode(text));
+  const times = new Map();
+  for (const key of await signersOf(note, keys)) {
+    const { signature } = note.signatures.find(
+      ({ name, id }) => name === key.name && id === key.id,
+    );
+    times.set(key, secondsOf(signature) * 1_000_000_000n);
+  }
+  return { origin, size, root, times };
+}
+
+/**
+ * Parses a witness's file. `newest` has the newest checkpoints by origin, with their consistency
+ * proofs. `closed` has, by origin, where each closed log ended and its successor. `earlier` lists
+ * the checkpoints of earlier rounds.
  */
 async function readWitnessed(bytes, keys) {
-  const { version, logs } = JSON.parse(keptText(bytes));
-  must(version === 1, 'malformed', "the witness's file is for a newer verifier");
-  const seen = new Map();
-  for (const { checkpoint, proofs } of logs) {
-    const { origin, size, root, note } = parseCheckpoint(utf8.encode(checkpoint));
-    const times = new Map();
-    for (const key of await signersOf(note, keys)) {
-      const { signature } = note.signatures.find(
-        ({ name, id }) => name === key.name && id === key.id,
-      );
-      times.set(key, secondsOf(signature));
-    }
-    seen.set(origin, { origin, size, root, proofs, times });
+  const file = JSON.parse(keptText(bytes));
+  must(file.version === 1, 'malformed', "the witness's file is for a newer verifier");
+  const [newest, closed, earlier] = [new Map(), new Map(), []];
+  for (const { checkpoint, proofs } of file.logs) {
+    const seen = await readCosigned(checkpoint, keys);
+    newest.set(seen.origin, { ...seen, proofs });
   }
-  return seen;
+  for (const { checkpoint, size, frontier, successor } of file.closed ?? []) {
+    const seen = await readCosigned(checkpoint, keys);
+    const { head, root } = closedLog(size, parseHashes(frontier), successor);
+    must(seen.size === CLOSED_SIZE && isSame(seen.root, root), 'proof_root', seen.origin);
+    closed.set(seen.origin, { ...seen, size, root: head, successor });
+  }
+  for (const checkpoint of file.earlier ?? []) earlier.push(await readCosigned(checkpoint, keys));
+  return { newest, closed, earlier };
 }
 
 function mustExtend(seen, { size, root }, file = 'the file') {
@@ -2450,73 +2503,146 @@ function mustExtend(seen, { size, root }, file = 'the file') {
   verifyConsistency(size, seen.size, root, seen.root, parseHashes(proof));
 }
 
-/**
- * Whether the successor cluster's log `seen` extends all that the witnesses saw of the
- * predecessor's log `former`. A witness cosigns only the newest checkpoint that it knows, so
- * `former` must have been cosigned no earlier than `seen`.
- */
-function continues(seen, former, keys) {
-  if (former === undefined) return false;
-  if (!keys.every((key) => former.times.get(key) >= seen.times.get(key))) return false;
+function isExtension(seen, former) {
   try {
-    mustExtend(seen, former);
+    if (former.size > 0) mustExtend(seen, former);
     return true;
   } catch {
     return false;
   }
 }
 
+/** Returns the origin of a cluster's log, where 0 is that of the epochs. */
+const originOf = (cluster, log) => `evenkeel/${cluster}/${log === 0 ? 'epochs' : `unit-${log}`}`;
+
+/**
+ * Checks what became of the other clusters that have held these books. Each one that is `demanded`
+ * must be closed, in a line of successors that ends with this cluster, whose logs (`own`) must begin
+ * with theirs. For others in the witness's file a gap is only a warning. Returns the clusters that
+ * this one continues. `keys` are the witness's.
+ */
+function checkFormers(claims, { newest, closed }, own, keys, options) {
+  const { demanded, acceptLost = [], retired = [] } = options;
+  const cluster = clusterOf(own[0].origin);
+  const endsOf = (former) => own.map((_, log) => closed.get(originOf(former, log)));
+  /** Returns `former` and its successors before this cluster, or null if they don't lead to it. */
+  const lineFrom = (former, before = []) => {
+    if (former === cluster) return before;
+    const ends = endsOf(former);
+    const isClosed = ends.every(
+      (end) =>
+        end && end.successor === ends[0].successor && keys.every((key) => end.times.has(key)),
+    );
+    return isClosed && !before.includes(former)
+      ? lineFrom(ends[0].successor, [...before, former])
+      : null;
+  };
+  const required = demanded.flatMap((former) => lineFrom(former) ?? former);
+  const mentioned = [...newest.keys(), ...closed.keys()].flatMap(
+    (origin) => clusterOf(origin) ?? [],
+  );
+  const gap = (former, code, accepted, text) => {
+    must(!required.includes(former) || accepted.includes(former), code, former);
+    claims.warn('all logs', code, text);
+  };
+  const continued = [];
+  for (const former of new Set([...required, ...mentioned])) {
+    if (former === cluster) continue;
+    const [ends, { name }] = [endsOf(former), keys[0]];
+    if (lineFrom(former) === null)
+      gap(
+        former,
+        'former_open',
+        retired,
+        `${name} has not closed the logs of cluster ${former} in favour of these, so others may have seen another past`,
+      );
+    else if (own.every((seen, log) => isExtension(seen, ends[log]))) continued.push(former);
+    else
+      gap(
+        former,
+        'past_unproved',
+        acceptLost,
+        `the logs are not shown to begin with all that ${name} saw of cluster ${former}, which was closed after epoch ${ends[0].size}`,
+      );
+  }
+  return continued;
+}
+
 /**
  * Checks that a quorum of the auditor's witnesses has cosigned logs that extend the bundle's log of
  * epochs and every unit's head. The epochs alone would not do: a witness does not read their
- * entries, so 2 entries could name different histories of a unit.
+ * entries, so 2 entries could name different histories of a unit. Sets each unit's `sightings`.
  */
-async function checkWitnesses(
-  claims,
-  logs,
-  { witnesses, witnessed = [], formerPolicy, acceptLost = [] },
-) {
+async function checkWitnesses(claims, logs, options) {
+  const { witnesses, witnessed = [], formerPolicy } = options;
   const list = parseWitnesses(witnesses);
   const { checkpoint } = logs.get('epochs');
   const cluster = clusterOf(checkpoint.origin);
   const heads = [checkpoint, ...(await lastHeads(logs))];
-  const originOf = (id, log) => `evenkeel/${id}/${log === 0 ? 'epochs' : `unit-${log}`}`;
   const formerLogs = formerPolicy === undefined ? [] : parsePolicy(formerPolicy).logs;
-  const demanded = [...list.logs, ...formerLogs].map(({ name }) => clusterOf(name));
+  const demanded = [...list.logs, ...formerLogs].flatMap(({ name }) => clusterOf(name) ?? []);
+  if (list.logs.length === 0 && options.expect !== undefined)
+    claims.warn(
+      'all logs',
+      'logs_unlisted',
+      "your list of witnesses has no 'log' line, so they may cosign these books under another name too",
+    );
   const [signers, texts] = [new Set(), []];
   for (const [i, bytes] of witnessed.entries()) {
-    const file = `file ${i + 1} of --witnessed`;
-    const all = await readWitnessed(bytes, [...list.witnesses.values()]).catch(({ message }) =>
-      must(false, 'unwitnessed', `${file}: ${message}`),
+    const name = `file ${i + 1} of --witnessed`;
+    const file = await readWitnessed(bytes, [...list.witnesses.values()]).catch(({ message }) =>
+      must(false, 'unwitnessed', `${name}: ${message}`),
     );
     const own = heads.map((head, log) => {
-      const seen = all.get(originOf(cluster, log));
-      must(seen !== undefined, 'unwitnessed', `${file} lacks ${originOf(cluster, log)}`);
-      mustExtend(seen, head, file);
+      const seen = file.newest.get(originOf(cluster, log));
+      must(seen !== undefined, 'unwitnessed', `${name} lacks ${originOf(cluster, log)}`);
+      must(seen.size < CLOSED_SIZE, 'log_closed', seen.origin);
+      mustExtend(seen, head, name);
       return seen;
     });
     const keys = [...own[0].times.keys()].filter((key) => own.every(({ times }) => times.has(key)));
     if (keys.length === 0) continue;
     for (const key of keys) {
       signers.add(key);
-      texts.push(
-        `${key.name} saw these logs at ${timeText(own[0].times.get(key) * 1_000_000_000n)}`,
-      );
+      texts.push(`${key.name} saw these logs at ${timeText(own[0].times.get(key))}`);
     }
-    for (const former of new Set([...demanded, ...Array.from(all.keys(), clusterOf)])) {
-      if (former === undefined || former === cluster) continue;
-      if (own.every((seen, log) => continues(seen, all.get(originOf(former, log)), keys))) {
-        texts.push(`they begin with all that it saw of cluster ${former}`);
-        continue;
-      }
-      must(!demanded.includes(former) || acceptLost.includes(former), 'past_unproved', former);
-      const text = `the logs are not shown to begin with all that ${keys[0].name} saw of cluster ${former}`;
-      claims.warn('all logs', 'past_unproved', text);
+    const continued = checkFormers(claims, file, own, keys, { ...options, demanded });
+    for (const former of continued)
+      texts.push(`they begin with all that it saw of cluster ${former}, which is closed`);
+    for (const { origin, size, times } of [...file.earlier, ...own]) {
+      const log =
+        [cluster, ...continued].includes(clusterOf(origin)) && logs.get(origin.split('/')[2]);
+      for (const key of keys)
+        if (log && times.has(key)) log.sightings.push({ size, time: times.get(key) });
     }
   }
   const missing = [...list.witnesses].filter(([, key]) => !signers.has(key)).map(([name]) => name);
   must(isQuorum(signers, list), 'witnesses_missing', `nothing from ${missing.join(', ')}`);
   return [texts.join('; ')];
+}
+
+/**
+ * Describes the longest time for which a record of the period may have lain unseen by any witness. A
+ * cosignature counts only up to the last seal that it covers, because the bank could have an old
+ * checkpoint cosigned again and again.
+ */
+function unseenText(logs) {
+  let longest = { from: 0n, length: -1n };
+  for (const { sightings, seals, begin, range } of logs) {
+    let [seenUntil, next] = [range.sealFrom?.timestamp ?? begin, 0];
+    for (const { size, time } of sightings.sort((a, b) => Number(a.time - b.time))) {
+      const length = time > seenUntil ? time - seenUntil : 0n;
+      if (length > longest.length) longest = { from: seenUntil, length };
+      while (next < seals.length && seals[next].size <= size) next += 1;
+      if (next === seals.length) break;
+      const sealed = seals[next - 1]?.time ?? 0n;
+      const until = sealed < time ? sealed : time;
+      if (until > seenUntil) seenUntil = until;
+    }
+  }
+  const seconds = Number((longest.length + 999_999_999n) / 1_000_000_000n);
+  const clock = new Date(seconds * 1_000).toISOString().slice(11, 19);
+  return `the longest time for which no witness saw the logs is ${Math.floor(seconds / 86_400)} days ${clock}, from ${timeText(longest.from)}`;
 }
 
 // --- a whole bundle ---
@@ -2532,6 +2658,7 @@ async function checkWitnesses(
  * - `strict`: fail on any `unbound` warning.
  * - `witnesses`, `witnessed`: the auditor's list of witnesses, and their files.
  * - `acceptLost`: ids of predecessor clusters whose lost records are accepted.
+ * - `retired`: ids of other clusters whose logs the witnesses' operators have removed.
  */
 export async function verifyBundle(bundle, options = {}) {
   const { policy, formerPolicy, since = [], explain = false, strict = false } = options;
@@ -2624,6 +2751,8 @@ export async function verifyBundle(bundle, options = {}) {
   }
   if (hasRecords(info.scope) && end().verdict !== 'FAILED')
     await claims.check('all units', 'ids', () => checkIds(claims, units, unmatched));
+  if (kind === 'all' && options.witnesses !== undefined && end().verdict !== 'FAILED')
+    await claims.check('all units', 'witnessed', () => [unseenText(units)]);
   const noteLogs = new Map();
   for (const unit of info.notes ?? [])
     noteLogs.set(unit, await openLog(`notes-${unit}`, `unit-${unit}`));
@@ -2840,16 +2969,30 @@ async function readSince(file, { policy, formerPolicy }) {
 }
 
 const OPTIONS =
-  '--policy FILE, --since FILE, --strict, --witnesses FILE, --witnessed FILE, --former-policy FILE, --dropped FOLDER, --accept-lost CLUSTER, --explain and --json';
+  '--policy FILE, --since FILE, --strict, --witnesses FILE, --witnessed FILE, --former-policy FILE, --dropped FOLDER, --accept-lost CLUSTER, --retired CLUSTER, --explain and --json';
+
+const CLUSTER_ID = /^[0-9a-f]+$/;
 
 async function parseArguments(args) {
   const outside = [];
-  const options = { since: [], witnessed: [], acceptLost: [], explain: false, json: false };
+  const options = {
+    since: [],
+    witnessed: [],
+    acceptLost: [],
+    retired: [],
+    explain: false,
+    json: false,
+  };
   for (let i = 0; i < args.length; i += 1) {
     const next = () => {
       i += 1;
       if (args[i] === undefined) throw new Error(`${args[i - 1]} needs a file`);
       outside.push(args[i]);
+      return args[i];
+    };
+    const value = (form, what) => {
+      i += 1;
+      if (!form.test(args[i] ?? '')) throw new Error(`${args[i - 1]} needs ${what}`);
       return args[i];
     };
     if (args[i] === '--explain') options.explain = true;
@@ -2858,11 +3001,10 @@ async function parseArguments(args) {
     else if (args[i] === '--witnesses')
       options.witnesses = await readPolicy(next(), parseWitnesses);
     else if (args[i] === '--witnessed') options.witnessed.push(await readFile(next()));
-    else if (args[i] === '--accept-lost') {
-      i += 1;
-      if (!/^[0-9a-f]+$/.test(args[i] ?? '')) throw new Error("--accept-lost needs a cluster's id");
-      options.acceptLost.push(args[i]);
-    } else if (args[i] === '--policy') options.policy = await readPolicy(next());
+    else if (args[i] === '--accept-lost')
+      options.acceptLost.push(value(CLUSTER_ID, "a cluster's id"));
+    else if (args[i] === '--retired') options.retired.push(value(CLUSTER_ID, "a cluster's id"));
+    else if (args[i] === '--policy') options.policy = await readPolicy(next());
     else if (args[i] === '--former-policy') options.formerPolicy = await readPolicy(next());
     else if (args[i] === '--since') options.since.push(next());
     else if (args[i] === '--dropped') options.dropped = next();

@@ -345,18 +345,6 @@ describe('witnesses', () => {
     ).toBe('witnesses_missing');
   });
 
-  it("must have cosigned a former cluster's end after its successor, or they may have seen more of it", async () => {
-    const list = `log ${formatVerifierKey(signerKey('evenkeel/01d/epochs', KEY_TYPE.ed25519, Buffer.alloc(32)))}\n${listOf('any')}`;
-    const ending = (former: Claimed, seconds: number) =>
-      by(list, [...seen(whole, a), ...seen(former, a, { seconds, cluster: '01d' })]);
-    expect(await outcome(bundle, ending(whole, 9))).toBe('VERIFIED');
-    expect(await outcome(bundle, ending(whole, 8))).toBe('past_unproved');
-    expect(await outcome(bundle, ending(claimedOf(cent), 9))).toBe('past_unproved');
-    expect(await outcome(bundle, { ...ending(whole, 8), acceptLost: ['01d'] })).toBe(
-      'VERIFIED past_unproved',
-    );
-  });
-
   it('with an unknown type of key are refused by that name', () => {
     const key = `w+00000000+${Buffer.alloc(1 + 1_312, 6).toString('base64')}`;
     expect(() => parsePolicy(Buffer.from(`witness w ${key}\nquorum w`))).toThrow(

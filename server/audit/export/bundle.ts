@@ -103,6 +103,8 @@ function* partsOf(
     yield* epochs.consistency(epoch);
     yield entry(`epoch-${epoch}`, epoch);
   }
+  const frontiers = request.frontiers === true && !logs.hasOlderReplicas;
+  if (frontiers) yield* epochs.frontiers([...bound]);
   const hasCut = scope.kind !== 'transfer' && scope.kind !== 'consistency';
   if (fromEpoch > 0) yield entry('epoch-from', fromEpoch);
   if (hasCut) yield entry('epoch-to', toEpoch);
@@ -123,6 +125,7 @@ function* partsOf(
       since: since.get(`unit-${unit}`) ?? [],
       ...(linked.length > 0 && { linked }),
       ...(withOpening && { withOpening }),
+      ...(frontiers && { frontiers }),
       archived: given && {
         leaf: given.leaf,
         entry: toBase64(given.entry),

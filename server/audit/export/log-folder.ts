@@ -3,7 +3,7 @@ import type { BundlePart } from '../../../ledger/audit/bundle/request.ts';
 import { parseCheckpoint } from '../../../ledger/audit/checkpoint.ts';
 import type { HashStore } from '../../../ledger/audit/hash-store.ts';
 import { parseNote } from '../../../ledger/audit/note.ts';
-import { consistencyProof, inclusionProof } from '../../../ledger/audit/tree.ts';
+import { consistencyProof, frontierAt, inclusionProof } from '../../../ledger/audit/tree.ts';
 import { EvenkeelError } from '../../core/error.ts';
 import type { AuditStore } from '../log/store.ts';
 
@@ -63,6 +63,12 @@ export class LogFolder {
     this.#proved.add(size);
     const proof = consistencyProof(this.#store.tiles, size, this.size);
     yield this.text(`consistency-${size}`, hashLines(proof));
+  }
+
+  /** Yields the roots of the log's full subtrees at these sizes and at the checkpoint, a file for each. */
+  *frontiers(sizes: readonly number[]): Generator<BundlePart> {
+    for (const size of new Set([...sizes, this.size]))
+      yield this.text(`frontier-${size}`, hashLines(frontierAt(this.#store.tiles, size)));
   }
 
   text(name: string, text: string): BundlePart {

@@ -25,6 +25,7 @@ export function messageOf({
   since,
   notes = false,
   archived = [],
+  frontiers = false,
 }: BundleRequest): MessageInitShape<typeof ExportRequestSchema> {
   return {
     scope: scopeMessage(scope),
@@ -32,6 +33,7 @@ export function messageOf({
     ...(to !== null && { to: pointMessage(to) }),
     since: [...since],
     notes,
+    frontiers,
     archived: archived.map((entry) => ({ ...entry, leaf: BigInt(entry.leaf) })),
   };
 }
@@ -63,19 +65,22 @@ function pointMessage(point: BundlePoint): MessageInitShape<typeof ExportPointSc
  * invalid, such as when it does not say what to export.
  */
 export function requestOf(message: ExportRequest): BundleRequest {
-  const { scope, from, to, since, notes, archived } = message;
+  const { scope, from, to, since, notes, archived, frontiers } = message;
   const requested = scopeOf(scope);
   if (notes && !['all', 'ledger', 'account', 'transfer'].includes(requested.kind)) {
     throw invalid(`notes: a bundle of the scope ${requested.kind} has no transfers; leave it out`);
   }
   if (archived.length > (requested.kind === 'transfer' ? 2 : 0))
     throw invalid('archived: only the scope transfer takes entries, and at most 2');
+  if (frontiers && requested.kind !== 'consistency')
+    throw invalid('frontiers: only the scope consistency takes it');
   return {
     scope: requested,
     from: pointOf('from', from),
     to: pointOf('to', to),
     since,
     ...(notes && { notes }),
+    ...(frontiers && { frontiers }),
     ...(archived.length > 0 && { archived: archived.map(archivedOf) }),
   };
 }

@@ -52,6 +52,7 @@ const requestSchema = z.discriminatedUnion('kind', [
     linked: counts.optional(),
     // Whether to add the content of the seal at `fromEpoch`.
     withOpening: z.literal(true).optional(),
+    frontiers: z.literal(true).optional(),
     archived: z.object({ leaf: count, entry: z.base64(), tile: z.base64() }).optional(),
   }),
   // Ids, keys and entries are Latin-1 strings, with 1 character per byte.

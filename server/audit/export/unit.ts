@@ -49,6 +49,7 @@ export function* unitFolder(
   }
   yield log.checkpoint();
   for (const one of sizes) yield* log.consistency(one);
+  if (request.frontiers) yield* log.frontiers(sizes);
   const hasCut = scope.kind !== 'transfer' && scope.kind !== 'consistency';
   if (hasCut) yield* exportUnit(logged, log, scope, from, to);
   if (request.withOpening)
