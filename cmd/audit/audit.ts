@@ -1,5 +1,6 @@
 import type { Command } from 'commander';
 import { register as exports } from './export/export.ts';
+import { register as labels } from './labels.ts';
 import { register as policy } from './policy.ts';
 import { register as prove } from './prove.ts';
 import { register as reports } from './reports.ts';
@@ -13,6 +14,7 @@ export function register(program: Command): void {
   prove(audit);
   verify(audit);
   policy(audit);
+  labels(audit);
   witness(audit);
   reports(audit);
   rotateKeys(audit);

@@ -3,16 +3,19 @@ import type { BundleScope } from '../../ledger/audit/bundle/request.ts';
 import { findInBackup } from '../../tools/backup/find-transfer.ts';
 import { MisuseError } from '../../tools/terminal/exit.ts';
 import { parseId } from '../../tools/terminal/parse.ts';
+import { timeText } from '../../tools/terminal/time.ts';
 import { onBackup } from '../backup/backup-flags.ts';
 import { type IdentityFlags, identitiesIn, identityOption } from '../backup/key-flags.ts';
 import { type NameFlags, parseAccount, withNameLedger } from '../ledger/account-arg.ts';
 import {
   addNotesFlag,
+  businessPeriod,
   type ExportFlags,
   flagPeriod,
   makeBundle,
   type PeriodFlags,
   parsePoint,
+  sourceOf,
   withExport,
   withPeriod,
 } from './export/export-flags.ts';
@@ -33,10 +36,7 @@ interface TransferFlags extends PeriodFlags, IdentityFlags {
 export function register(audit: Command): void {
   const prove = audit.command('prove');
   registerTransfer(prove);
-  withAt(withNameLedger(prove.command('balance <account> <folder>'))).action(
-    (account: string, folder: string, flags: AtFlags & NameFlags) =>
-      makeBundle(folder, flags, periodAt(flags), accountScope('balance', account, flags)),
-  );
+  withAt(withNameLedger(prove.command('balance <account> <folder>'))).action(proveBalance);
   withPeriod(withNameLedger(prove.command('statement <account> <folder>'))).action(
     (account: string, folder: string, flags: PeriodFlags & NameFlags) =>
       makeBundle(folder, flags, flagPeriod(flags), accountScope('account', account, flags)),
@@ -52,7 +52,7 @@ export function register(audit: Command): void {
 }
 
 function withAt(command: Command): Command {
-  return withExport(command.option('--at <point>', 'an epoch or a time (default: now)'));
+  return withExport(command.option('--at <point>', 'an epoch, a day or a time (default: now)'));
 }
 
 function write(folder: string, flags: AtFlags, scope: BundleScope): Promise<void> {
@@ -63,11 +63,30 @@ function periodAt({ at }: AtFlags): ReturnType<typeof flagPeriod> {
   return { from: null, to: at === undefined ? null : parsePoint('--at', at, 'end') };
 }
 
+/**
+ * Exports the proof of a balance. Only seals have balances, so for another moment it exports the
+ * account's statement between the seals around it, from which the verifier computes the balance.
+ */
+async function proveBalance(
+  account: string,
+  folder: string,
+  flags: AtFlags & NameFlags,
+): Promise<void> {
+  let { to } = periodAt(flags);
+  const scope = await accountScope('balance', account, flags)(sourceOf(flags));
+  if (flags.data === undefined)
+    to = (await businessPeriod(scope, { ...flags, to: flags.at ?? '' })).to ?? to;
+  if (to === null || 'epoch' in to)
+    return makeBundle(folder, flags, { from: null, to }, () => scope);
+  await makeBundle(folder, flags, { from: to, to }, () => ({ ...scope, kind: 'account' }));
+  console.error(`the verifier shows the balance of that moment with --to ${timeText(to.timeNs)}`);
+}
+
 function accountScope(
   kind: 'account' | 'balance',
   text: string,
   { ledger }: NameFlags,
-): (source: ExportSource) => Promise<BundleScope> {
+): (source: ExportSource) => Promise<Extract<BundleScope, { account: bigint }>> {
   const arg = parseAccount('account', text);
   return async (source) => ({ kind, account: await source.accountId(arg, ledger) });
 }

@@ -23,6 +23,19 @@ export function register(audit: Command): void {
     )
     .option('--strict', 'fail instead of warning if the checkpoint does not bind all that is shown')
     .option(
+      '--expect <scope>',
+      "what the bundle must be, such as 'all' or 'ledger:978', without a gap after --since",
+    )
+    .option('--asked <time>', 'when you asked for the bundle; an older one fails')
+    .option('--from <day>', 'the first business day, or the time, that the records must cover')
+    .option('--to <day>', 'the last business day, or the time, at which balances are wanted')
+    .option('--csv <folder>', 'write working papers for that period into this new folder')
+    .option('--labels <file>', "with --csv: the bank's names, as 'audit labels' wrote them")
+    .option(
+      '--control-records',
+      "with --csv: also list the transfers of 0 that store the bank's data",
+    )
+    .option(
       '--witnesses <file>',
       'your own list of witnesses, with the quorum that must have cosigned',
     )

@@ -104,7 +104,7 @@ export const DATA_HELP: Readonly<Record<string, HelpText>> = {
   ],
   'audit prove balance': [
     "prove an account's balance",
-    "Write the proof of an account's balance at an epoch or a time.",
+    "Write the proof of an account's balance at an epoch, at the end of a business day, or at a time. It prints the --to with which to verify it.",
     'audit prove balance 2 proof --at 2026-01-31',
   ],
   'audit prove statement': [
@@ -126,11 +126,17 @@ export const DATA_HELP: Readonly<Record<string, HelpText>> = {
     'verify a bundle',
     'Verify a bundle, without a cluster. Exits with 0 if it is verified, 1 if it fails, 2 on wrong usage, and 3 if it is only self-consistent because no --policy says whose signatures count.',
     'audit verify books --policy policy.txt',
+    'audit verify books --policy policy.txt --from 2026-01-01 --to 2026-12-31 --csv papers',
   ],
   'audit policy': [
     'print the keys that auditors trust',
     'Print the policy: the public keys whose signatures make the audit log valid. Auditors keep it apart from the bundles that they verify with it.',
     'audit policy > policy.txt',
+  ],
+  'audit labels': [
+    "print names for auditors' working papers",
+    "Print the accounts' IBANs and numbers, and the institutions' charts of accounts, for 'audit verify --labels'. No proof binds them, and the working papers say so.",
+    'audit labels > labels.jsonl',
   ],
   'audit witness': [
     'have an outside witness cosign the logs',

@@ -103,6 +103,10 @@ export function flagPeriod({
   };
 }
 
+export function sourceOf(flags: ExportFlags): ExportSource {
+  return flags.data === undefined ? runningCluster(flags) : stoppedCluster(flags.data);
+}
+
 /**
  * Exports an audit bundle into `folder` and prints its size. `scopeOf` selects what the bundle
  * covers, and may use the source to resolve ledger and account names.
@@ -113,7 +117,7 @@ export async function makeBundle(
   period: Pick<BundleRequest, 'from' | 'to' | 'archived'>,
   scopeOf: (source: ExportSource) => BundleScope | Promise<BundleScope>,
 ): Promise<void> {
-  const source = flags.data === undefined ? runningCluster(flags) : stoppedCluster(flags.data);
+  const source = sourceOf(flags);
   const since = flags.since.map((file) => readCheckpoint(file));
   const scope = await scopeOf(source);
   const days = flags.data === undefined ? await businessPeriod(scope, flags) : {};
@@ -167,7 +171,7 @@ export function readCheckpoint(file: string, flag = '--since'): string {
  * export's period for each such date. Returns `{}` if neither flag is a date, or if the exported
  * data (`scope`) does not belong to a single bank.
  */
-async function businessPeriod(
+export async function businessPeriod(
   scope: BundleScope,
   flags: ConnectionFlags & TimeFlags,
 ): Promise<PeriodEnds> {

@@ -21,7 +21,22 @@ export interface Verdict {
   readonly claims: readonly Claim[];
   /** Warnings. One with the code `unbound` names something that the verdict does not cover. */
   readonly warnings: readonly Required<Pick<Claim, 'subject' | 'code' | 'text'>>[];
+  /** The working papers, if they were asked for and the verdict is VERIFIED. A row's keys name the columns. */
+  readonly tables?: AsyncIterable<[name: string, rows: AsyncIterable<Row> | Iterable<Row>]>;
 }
+
+type Row = Readonly<Record<string, string | number | boolean>>;
+
+/** A day or a time, by its first and last time in ns since 1970. `day` counts from 1970. */
+export interface Moment {
+  readonly day?: number;
+  readonly first: bigint;
+  readonly last: bigint;
+}
+export function parseMoment(text: string): Moment;
+/** The bank's labels, by account id or by `ledger/code`. */
+export type Labels = ReadonlyMap<bigint | string, readonly string[]>;
+export function parseLabels(bytes: Uint8Array): Labels;
 
 export interface VerifyOptions {
   readonly policy?: Uint8Array | undefined;
@@ -33,6 +48,11 @@ export interface VerifyOptions {
   readonly witnessed?: readonly Uint8Array[];
   readonly acceptLost?: readonly string[];
   readonly retired?: readonly string[];
+  readonly expect?: string;
+  readonly asked?: Moment;
+  readonly from?: Moment;
+  readonly to?: Moment;
+  readonly papers?: { readonly labels?: Labels; readonly withControlRecords?: boolean };
 }
 
 export interface NoteKey {

@@ -60,6 +60,7 @@ const REASONS = {
   number: 'not a count, or one above 2^53',
   past_unproved:
     'the logs are not shown to begin with all that a witness saw of a former cluster; have the bank account for what was lost, then give --accept-lost with this id',
+  period_short: 'the bundle does not cover the period that you need; ask for a longer one',
   policy_form: 'the policy has a malformed line, or not exactly one quorum',
   proof_form: 'not a proof with an entry',
   proof_index: 'the proof is of another leaf, or its rows are out of order',
@@ -69,12 +70,14 @@ const REASONS = {
   record_foreign: 'a record does not belong here',
   record_form: 'a record has an unknown version or leg',
   record_order: 'records are not in the order of the log',
+  scope_other: 'the bundle is not of the kind that you need',
   seal_order: 'a seal does not follow the one before it',
   signature_missing: 'the log has not signed its checkpoint',
   signature_wrong: 'a signature does not fit its text',
   slots_differ: 'units do not agree on where accounts live: one could be in two of them',
   since_needed: 'name the older checkpoint: --since FILE',
   since_unproved: 'the bundle has no proof from that checkpoint on: export it with --since',
+  stale: 'the bundle was sealed before you asked for it; ask for a new one',
   statement_changed: 'the postings up to the older checkpoint are not those that it binds',
   statement_incomplete: 'a posting was left out, added, moved or changed',
   states_root: 'balances are not those that were sealed',
@@ -627,11 +630,16 @@ const AT = {
   id: 32,
   amount: 80,
   pendingId: 96,
+  userData128: 112,
+  userData64: 128,
+  userData32: 136,
   ledger: 144,
+  code: 148,
   flags: 150,
   timestamp: 152,
 };
 const FLAG = {
+  linked: 1,
   pending: 2,
   post: 4,
   void: 8,
@@ -1333,6 +1341,8 @@ class LogFolder {
   begin = null;
   /** The cosignatures of the auditor's witnesses on this log, as { size, time }. */
   sightings = [];
+  /** For all books or a trial balance: the parsed content of the later seal. */
+  content = null;
 
   constructor(files, folder, checkpoint, claims) {
     Object.assign(this, { files, folder, checkpoint, claims });
@@ -1839,7 +1849,7 @@ function transitText(rest, { byKey }) {
  * Checks that each cross-unit transfer in a bundle of all books has both its sides, or is among the
  * open crossings at an end of the period. `closing` has the contents of the later seals.
  */
-async function checkCrossings(claims, logs, unmatched, closing, slots) {
+async function checkCrossings(claims, logs, unmatched, closing, slots, isExpected) {
   checkClearing(closing, slots);
   const begun = logs.length > 1 ? logs.filter(({ range }) => range.sealFrom !== null) : [];
   const isOpeningKnown = begun.every((log) => log.has('content-from.bin'));
@@ -1851,7 +1861,8 @@ async function checkCrossings(claims, logs, unmatched, closing, slots) {
   if (!isOpeningKnown) {
     const gap =
       'this bundle, of release 0.5.0 or earlier, does not list what was in transit at its start';
-    if (first === undefined) claims.warn('all units', 'opening_unlisted', gap);
+    if (first === undefined)
+      claims.warn('all units', isExpected ? 'unbound' : 'opening_unlisted', gap);
     else {
       claims.warn(
         'all units',
@@ -1881,7 +1892,7 @@ async function readSlots(logs, units) {
 }
 
 /** Checks all units between the period's seals. Returns their `UnmatchedLegs` if they all pass. */
-async function checkUnits(claims, logs, { scope, units, fromEpoch, toEpoch }) {
+async function checkUnits(claims, logs, { scope, units, fromEpoch, toEpoch }, { expect }) {
   const cuts = await claims.check('epochs', 'cut', async () => {
     const to = await readCut(logs.get('epochs'), 'epoch-to', toEpoch);
     const from = fromEpoch === 0 ? [] : await readCut(logs.get('epochs'), 'epoch-from', fromEpoch);
@@ -1917,14 +1928,23 @@ async function checkUnits(claims, logs, { scope, units, fromEpoch, toEpoch }) {
       ];
     });
     contents.push(content);
+    log.content = content;
   }
   if (contents.includes(undefined)) return;
   const inScope = units.map(({ unit }) => logs.get(`unit-${unit}`));
   const canMatch = hasRecords(scope) && inScope.length > 1;
   const unmatched = await UnmatchedLegs.of(canMatch ? inScope : []);
   if (!isOfAll) return unmatched;
+  if (scope.kind === 'trial-balance')
+    for (const { ledger, code, debits, credits } of sealedByCode(inScope).filter(
+      (one) => one.code !== null,
+    ))
+      await claims.check(`ledger ${ledger}`, 'total', () => [
+        `code ${code}: debits ${debits}, credits ${credits}`,
+      ]);
   await claims.check('all units', 'clearing', () => {
-    if (scope.kind === 'all') return checkCrossings(claims, inScope, unmatched, contents, slots);
+    if (scope.kind === 'all')
+      return checkCrossings(claims, inScope, unmatched, contents, slots, expect === 'all');
     if (scope.kind === 'ledger') return [transitText(new Transit(contents).rest(), unmatched)];
     checkClearing(contents, slots);
     const open = contents.reduce((count, { opened }) => count + opened.length, 0);
@@ -2266,7 +2286,7 @@ class Deadlines {
 
 /**
  * Checks that the bundle has exactly the notes of its transfers, which must already be verified.
- * `noteLogs` has the folders of notes, by unit.
+ * `noteLogs` has the folders of notes, by unit. Returns the notes' contents by `noteKey`.
  */
 async function checkNotes(logs, noteLogs, { scope, units, fromEpoch, toEpoch }) {
   const [owed, deadlines] = [new OwedNotes(), new Deadlines()];
@@ -2316,13 +2336,14 @@ async function checkNotes(logs, noteLogs, { scope, units, fromEpoch, toEpoch }) 
   }
   for (const ids of owed.holds.values())
     for (const id of ids) must(false, 'note_withheld', idText(id));
-  const texts = [];
+  const [texts, contents] = [[], new Map()];
   let [count, erased] = [0, 0];
   for (const [unit, leaves] of proved) {
     for (const note of notesAmong(leaves.keys(), await noteLogs.get(unit).read('contents.bin'))) {
       deadlines.mustMeet(note.key, unit, leaves.get(note.entry));
       must(owed.notes.delete(note.key), 'record_foreign', `the note of ${idText(note.key)}`);
       count += 1;
+      contents.set(note.key, note.content);
       if (note.content === null) erased += 1;
       if (scope.kind === 'transfer') texts.push(noteText(note));
     }
@@ -2332,6 +2353,7 @@ async function checkNotes(logs, noteLogs, { scope, units, fromEpoch, toEpoch }) 
     [`${count} notes as they were logged, ${erased} of them erased, none withheld`, ...texts].join(
       '; ',
     ),
+    contents,
   ];
 }
 
@@ -2645,6 +2667,593 @@ function unseenText(logs) {
   return `the longest time for which no witness saw the logs is ${Math.floor(seconds / 86_400)} days ${clock}, from ${timeText(longest.from)}`;
 }
 
+// --- what the auditor has asked for ---
+
+const DAY_MS = 86_400_000;
+const startOfDay = (day) => BigInt(day * DAY_MS) * 1_000_000n;
+const dayText = (day) => new Date(day * DAY_MS).toISOString().slice(0, 10);
+
+/**
+ * Parses a day or an ISO 8601 time with its zone. Returns its `first` and `last` time in ns since
+ * 1970, and for a day, whose times are those of UTC, also its number `day`.
+ */
+export function parseMoment(text) {
+  const form = /^(\d{4}-\d\d-\d\d)(?:[T ](\d\d:\d\d)(:\d\d)?(?:\.(\d{1,9}))?(Z|[+-]\d\d:\d\d))?$/;
+  const [, date, minute, second = '', fraction = '', zone] = form.exec(text.trim()) ?? [];
+  const day = Date.parse(date) / DAY_MS;
+  const ms = Date.parse(minute === undefined ? date : `${date}T${minute}${second}${zone}`);
+  if (Number.isNaN(ms) || dayText(day) !== date)
+    throw new Error(
+      `${text} is neither a day such as 2026-12-31 nor a time such as 2026-12-31T18:00:00Z`,
+    );
+  if (minute === undefined) return { day, first: startOfDay(day), last: startOfDay(day + 1) - 1n };
+  const first = BigInt(ms) * 1_000_000n + BigInt(fraction.padEnd(9, '0'));
+  const length = (second === '' ? 60n : 1n) * 10n ** BigInt(9 - fraction.length);
+  return { first, last: first + length - 1n };
+}
+
+/**
+ * Checks that the bundle has the scope `expect`, such as `all` or `ledger:978`. Its records must
+ * begin no later than the first of the older checkpoints. Without one, and without `from`, all books
+ * must be there from the beginning. They must also reach their own checkpoint, which the auditor keeps.
+ */
+function checkExpected({ scope, fromEpoch, toEpoch }, epochs, { expect, since = [], from }) {
+  const [kind, subject = ''] = expect.split(':');
+  const own = `${scope.ledger ?? scope.account ?? scope.transfer ?? ''}`;
+  const isIt = kind === scope.kind && (subject && `${BigInt(subject)}`) === own;
+  must(isIt, 'scope_other', `it is ${scope.kind}${own && `:${own}`}, and not ${expect}`);
+  if (!hasRecords(scope)) return [`it is ${expect}`];
+  const checkpoints = since.map((bytes) => parseCheckpoint(utf8.encode(keptText(bytes))));
+  const kept = checkpoints.find(({ origin }) => origin.endsWith('/epochs'))?.size;
+  const latest = kept ?? (kind === 'all' && from === undefined ? 0 : fromEpoch);
+  must(
+    fromEpoch <= latest,
+    'period_short',
+    `the records of epochs ${latest + 1} to ${fromEpoch} are missing`,
+  );
+  const { size } = epochs.checkpoint;
+  must(
+    kind !== 'all' || toEpoch === size,
+    'period_short',
+    `the records of epochs ${toEpoch + 1} to ${size} are missing`,
+  );
+  return [
+    `it is ${expect}, from epoch ${fromEpoch + 1} to ${toEpoch}${kept === undefined ? '' : `, and leaves no gap after epoch ${kept}`}`,
+  ];
+}
+
+/** Checks that all units were sealed no earlier than the moment `asked`. */
+function checkFresh(logs, { first: time }) {
+  for (const { range, folder } of logs) {
+    must(range !== null, 'scope_other', 'it has no seal, and so no time');
+    must(
+      range.sealTo.timestamp >= time,
+      'stale',
+      `${folder} at ${timeText(range.sealTo.timestamp)}`,
+    );
+  }
+  return [`all units were sealed after ${timeText(time)}`];
+}
+
+// --- business days and periods. The bank's own records are transfers of 0 on its own accounts. ---
+
+/** The codes of the bank's transfers, and the ends of its accounts' ids, that matter here. */
+const BANK = {
+  accrual: 8,
+  dayClosed: 9004,
+  cutOff: 9005,
+  name: 9008,
+  controlAccount: 9901,
+  namesAccount: 9903,
+};
+
+/** Whether the account id at `at` has one of the two tags of the bank's ids. */
+const hasBankTag = (bytes, at) => [0xba4b, 0xba4c].includes(u16(bytes, at + 2));
+/** Whether the id at `at` is of an institution's own account, which is spread over all units. */
+const isOwnAccount = (bytes, at) =>
+  hasBankTag(bytes, at) && big(bytes, at + 8, 2) === 2n ** 64n - 2n;
+/** Whether the transfer has an id that the bank derives for this business day. */
+const isOfDay = (entry, day) => big(entry, AT.id, 4) >> 80n === BigInt(day * DAY_MS);
+
+/** Whether the entry is a transfer of 0 from the institution's own account with this end. */
+function isRecordOn(entry, end) {
+  const debit = AT.id + 16;
+  return (
+    entry[AT.kind] === KIND.transfer &&
+    u16(entry, debit) === end &&
+    isOwnAccount(entry, debit) &&
+    big(entry, AT.amount, 4) === 0n
+  );
+}
+
+/** The business days that institutions have closed in a bundle's records, with their cut-off times. */
+class BusinessDays {
+  /** By `ledger/day`: the day whose cut-offs apply, which may be an earlier one. */
+  #cutDays = new Map();
+  /** By `ledger/unit`: each day's last time in that unit, as { day, time }, ascending. */
+  #cutOffs = new Map();
+  /** By ledger: the timestamp of the next member of the bank's chain of records, while one is open. */
+  #nextMember = new Map();
+
+  /** Takes any entry, in the order of its log. Other programs' look-alikes are ignored. */
+  add(entry) {
+    if (!isRecordOn(entry, BANK.controlAccount)) return;
+    const [ledger, code, number] = [
+      u32(entry, AT.ledger),
+      u16(entry, AT.code),
+      u32(entry, AT.userData32),
+    ];
+    const timestamp = big(entry, AT.timestamp, 2);
+    const beginsChain =
+      code === BANK.dayClosed &&
+      number > 0 &&
+      isOfDay(entry, number) &&
+      !this.#cutDays.has(`${ledger}/${number}`);
+    if (!beginsChain && this.#nextMember.get(ledger) !== timestamp) return;
+    this.#nextMember.set(
+      ledger,
+      (u16(entry, AT.flags) & FLAG.linked) === 0 ? null : timestamp + 1n,
+    );
+    const key = `${ledger}/${number}`;
+    if (code === BANK.dayClosed) this.#cutDays.set(key, u32(entry, AT.userData128 + 4));
+    if (code !== BANK.cutOff) return;
+    if (!this.#cutOffs.has(key)) this.#cutOffs.set(key, []);
+    this.#cutOffs
+      .get(key)
+      .push({ day: u32(entry, AT.userData64), time: big(entry, AT.userData128, 2) });
+  }
+
+  /** Returns the last time (ns) of a business day in a unit, or undefined if its close is not known. */
+  endOf(ledger, unit, day) {
+    const cutDay = this.#cutDays.get(`${ledger}/${day}`);
+    return this.#cutOffs.get(`${ledger}/${unit}`)?.find((cutOff) => cutOff.day === cutDay)?.time;
+  }
+
+  /** Returns the business day of a booking, or undefined if no known close covers it. */
+  dayOf(ledger, unit, time) {
+    return this.#cutOffs.get(`${ledger}/${unit}`)?.find((cutOff) => time <= cutOff.time)?.day;
+  }
+}
+
+/** The part of a bundle's records that the auditor's `from` and `to` select. Both are inclusive. */
+class Period {
+  days = new BusinessDays();
+  /** By `ledger/unit`: the period is the times above `after`, up to and including `until`. */
+  bounds = new Map();
+
+  /** Reads the period from verified units. Fails unless their records cover it. */
+  static async of(claims, logs, { scope }, { from, to }) {
+    const period = Object.assign(new Period(), { claims, from, to });
+    for (const log of scope.kind === 'account' ? [] : logs)
+      await eachRecord(log, (entry) => period.days.add(entry));
+    for (const log of logs) {
+      const hasDays = new Map();
+      for (const state of cut(await log.read('states-to.bin'), STATE_BYTES)) {
+        const ledger = u32(state, STATE.ledger);
+        hasDays.set(ledger, hasDays.get(ledger) || hasBankTag(state, 0));
+      }
+      // Books without accounts must cover the period too.
+      if (hasDays.size === 0) hasDays.set(0, false);
+      for (const [ledger, isInstitution] of hasDays) period.#bound(log, ledger, isInstitution);
+    }
+    return period;
+  }
+
+  includes({ entry, unit, time }) {
+    const { after, until } = this.bounds.get(`${u32(entry, AT.ledger)}/${unit}`);
+    return after < time && time <= until;
+  }
+
+  #bound({ unit, folder, range }, ledger, isInstitution) {
+    const { from, to } = this;
+    const { sealFrom, sealTo } = range;
+    const endOf = (day, needsWarning) => {
+      const cutOff = this.days.endOf(ledger, unit, day);
+      const text = `these records lack the close of ${dayText(day)}, so that day ends at midnight in UTC`;
+      const isTold = this.claims.warnings.some(
+        (one) => one.subject === `ledger ${ledger}` && one.text === text,
+      );
+      if (cutOff === undefined && needsWarning && !isTold)
+        this.claims.warn(`ledger ${ledger}`, 'day_in_utc', text);
+      return cutOff ?? startOfDay(day + 1) - 1n;
+    };
+    let [after, until] = [sealFrom?.lastRow ?? -1n, sealTo.timestamp];
+    // An institution has closed no day before its first.
+    const mayBeFirst = sealFrom === null && this.days.dayOf(ledger, unit, 0n) >= from?.day;
+    if (from !== undefined)
+      after =
+        from.day === undefined
+          ? from.first - 1n
+          : endOf(from.day - 1, isInstitution && !mayBeFirst);
+    if (to !== undefined) until = to.day === undefined ? to.last : endOf(to.day, isInstitution);
+    const where = `ledger ${ledger} in ${folder}, ${periodText(range)}`;
+    if (after > until) after = until;
+    must(after >= (sealFrom?.lastRow ?? after) && until <= sealTo.timestamp, 'period_short', where);
+    this.bounds.set(`${ledger}/${unit}`, { after, until });
+  }
+
+  /** Whether the posting accrues interest for a day of the period, after that day's cut-off. */
+  isLateAccrual({ entry, unit, time }) {
+    if (u16(entry, AT.code) !== BANK.accrual) return false;
+    const day = u32(entry, AT.userData128);
+    const isAccrual =
+      isOfDay(entry, day) && isOwnAccount(entry, AT.id + 16) && isOwnAccount(entry, AT.id + 32);
+    return (
+      isAccrual &&
+      day <= this.to?.day &&
+      time > this.bounds.get(`${u32(entry, AT.ledger)}/${unit}`).until
+    );
+  }
+}
+
+/** The posted sums before a period and within it, and the pending ones at its end. */
+const noSums = () => ({
+  debitsBefore: 0n,
+  creditsBefore: 0n,
+  debits: 0n,
+  credits: 0n,
+  debitsPending: 0n,
+  creditsPending: 0n,
+  lateAccruals: 0n,
+});
+
+/**
+ * Returns each account's sums over the period, with its id, ledger and code, by the key of its id. The
+ * parts of a spread account are added up, and clearing accounts have the code null.
+ */
+async function sumsByAccount(logs, period) {
+  const accounts = new Map();
+  for (const log of logs) {
+    for (const state of cut(await log.read('states-to.bin'), STATE_BYTES)) {
+      const code = u16(state, STATE.unit) === 0 ? u16(state, STATE.code) : null;
+      if (!accounts.has(idKey(state, 0)))
+        accounts.set(idKey(state, 0), {
+          id: idOf(state),
+          ledger: u32(state, STATE.ledger),
+          code,
+          ...noSums(),
+        });
+    }
+    const before = log.range.sealFrom === null ? NOTHING : await log.read('states-from.bin');
+    for (const state of cut(before, STATE_BYTES))
+      for (const [i, name] of [
+        'debitsPending',
+        'debitsBefore',
+        'creditsPending',
+        'creditsBefore',
+      ].entries())
+        accounts.get(idKey(state, 0))[name] += big(state, STATE.debits + i * 16, 4);
+  }
+  for await (const postings of postingsByTime(logs))
+    for (const posting of postings) {
+      const { entry, unit, time } = posting;
+      const { after, until } = period.bounds.get(`${u32(entry, AT.ledger)}/${unit}`);
+      const [effect, amount] = [effectOf(entry), big(entry, AT.amount, 4)];
+      const posted = BigInt(effect.posted) * amount;
+      for (const [side, sign] of [
+        ['debit', 1n],
+        ['credit', -1n],
+      ]) {
+        const sums = accounts.get(keyOf(effect[side])) ?? noSums();
+        if (period.isLateAccrual(posting)) sums.lateAccruals += sign * posted;
+        if (time > until) continue;
+        sums[time <= after ? `${side}sBefore` : `${side}s`] += posted;
+        sums[`${side}sPending`] += BigInt(effect.pending) * amount;
+      }
+    }
+  return accounts;
+}
+
+/** Checks that the records cover the auditor's period, and returns it. For a statement it gives the closing balance. */
+async function checkPeriod(claims, logs, info, options) {
+  must(hasRecords(info.scope), 'scope_other', 'it has no records for --from, --to or --csv');
+  const period = await Period.of(claims, logs, info, options);
+  const ends = Array.from(period.bounds.values(), ({ until }) => until).sort((a, b) =>
+    Number(a - b),
+  );
+  const times = [...new Set([ends[0], ends.at(-1)].map(timeText))].join(' to ');
+  if (info.scope.kind !== 'account')
+    return [`the records cover your period, which is cut off at ${times}`, period];
+  const [{ id, ledger, ...sums }] = (await sumsByAccount(logs, period)).values();
+  const posted = `debits ${sums.debitsBefore + sums.debits}, credits ${sums.creditsBefore + sums.credits}`;
+  return [
+    `account ${shown(id)} in ledger ${ledger} at ${times}: ${posted} (pending: ${sums.debitsPending} and ${sums.creditsPending})`,
+    period,
+  ];
+}
+
+// --- working papers ---
+
+/** Adds up sums by ledger and code. Returns them in that order, with money between units last. */
+function sumsByCode(all) {
+  const byCode = new Map();
+  for (const { ledger, code, ...sums } of all) {
+    const total = byCode.get(`${ledger}/${code}`) ?? { ledger, code, ...noSums() };
+    byCode.set(`${ledger}/${code}`, total);
+    for (const name of Object.keys(noSums())) total[name] += sums[name];
+  }
+  return [...byCode.values()].sort(
+    (a, b) => a.ledger - b.ledger || (a.code ?? 2 ** 16) - (b.code ?? 2 ** 16),
+  );
+}
+
+/** Returns the totals in the units' later seals by ledger and code. They count from the beginning of the books. */
+function sealedByCode(logs) {
+  const rows = logs.flatMap(({ content }) => content.totals);
+  return sumsByCode(
+    rows.map((row) => {
+      const [debitsPending, debits, creditsPending, credits] = [16, 36, 56, 76].map((at) =>
+        big(row, at, 5),
+      );
+      const code = u16(row, 6) === 0 ? u16(row, 4) : null;
+      return {
+        ledger: u32(row, 0),
+        code,
+        ...noSums(),
+        debitsPending,
+        debits,
+        creditsPending,
+        credits,
+      };
+    }),
+  );
+}
+
+/**
+ * Parses the bank's file of labels, which nothing proves: a JSON object on each line, with `label`
+ * and either `account` or `ledger` and `code`. Returns the labels by the id or by `ledger/code`.
+ */
+export function parseLabels(bytes) {
+  const labels = new Map();
+  for (let [at, line] = [0, 1]; at < bytes.length; line += 1) {
+    const end = bytes.indexOf(10, at) + 1 || bytes.length;
+    const text = decodeText(bytes.subarray(at, end)).trim();
+    at = end;
+    if (text === '') continue;
+    try {
+      const { account, ledger, code, label } = JSON.parse(text);
+      const key = account === undefined ? `${ledger}/${code}` : BigInt(account);
+      labels.set(key, [...(labels.get(key) ?? []), label.normalize()]);
+    } catch {
+      throw new Error(`line ${line} is not one of 'evenkeel audit labels'`);
+    }
+  }
+  return labels;
+}
+
+/** Returns the first bytes of a text's SHA-256 as a big-endian number, as the bank derives ids and keys. */
+const hashOfText = (text, length) =>
+  BigInt(`0x${hex(sha256(utf8.encode(text)).subarray(0, length))}`);
+
+/**
+ * Formats a user's text as a cell. An apostrophe keeps a spreadsheet from taking it for a formula, a
+ * number or a date. Some split cells at a semicolon, so one follows that too.
+ */
+function textCell(text) {
+  const plain = text.replace(
+    /(?<=^|;)(?=[\s"]*[=+\-@\uff1d\uff0b\uff0d\uff20])|^(?=[\s(.]*\d)/g,
+    "'",
+  );
+  return /[",\r\n]/.test(plain) ? `"${plain.replaceAll('"', '""')}"` : plain;
+}
+
+/** Formats an id in decimal, or in hex from 16 digits on, which spreadsheets would otherwise round. */
+const idCell = (id) => (id < 10n ** 15n ? `${id}` : `0x${id.toString(16)}`);
+
+const UNVERIFIED =
+  "Columns whose names end in _unverified are the bank's word, and so is the place of the decimal point in amounts. All else is bound by the checkpoint.";
+
+/** Lays out what a verified bundle proves as tables. A row is an object whose keys name the columns. */
+class WorkingPapers {
+  /** By account id: the names (IBANs and account numbers) whose registration is among the records. */
+  #names = new Map();
+
+  /** `notes` has the contents of the transfers' notes by `noteKey`, or is undefined. */
+  constructor(
+    claims,
+    epochs,
+    logs,
+    { scope, ledgers },
+    period,
+    { notes, labels = new Map(), withControlRecords },
+  ) {
+    Object.assign(this, { claims, epochs, logs, scope, period, notes, labels, withControlRecords });
+    this.ledgers = new Map(ledgers.map((one) => [one.ledger, one]));
+  }
+
+  /** Yields [the table's name, its rows]. */
+  async *tables() {
+    const { logs, scope, period } = this;
+    yield ['about', this.#about()];
+    if (!hasRecords(scope)) return yield ['trial-balance', this.#trialBalance(sealedByCode(logs))];
+    await this.#readNames();
+    const accounts = await sumsByAccount(logs, period);
+    if (scope.kind !== 'account')
+      yield ['trial-balance', this.#trialBalance(sumsByCode(accounts.values()))];
+    yield ['accounts', this.#accounts(accounts.values())];
+    yield ['transfers', this.#transfers()];
+  }
+
+  *#about() {
+    const { origin, size, root } = this.epochs.checkpoint;
+    yield { item: 'checkpoint', text: textCell(`${origin}, epoch ${size}, root ${hex(root)}`) };
+    yield { item: 'unverified', text: textCell(UNVERIFIED) };
+    yield {
+      item: 'signs',
+      text: textCell('A balance is debits less credits, so that of a deposit is negative.'),
+    };
+    for (const { subject, code, text } of this.claims.warnings)
+      yield { item: textCell(`WARN ${subject} [${code}]`), text: textCell(text) };
+    for (const { subject, claim, text } of this.claims.all)
+      yield { item: textCell(`PASS ${subject} ${claim}`), text: textCell(text) };
+  }
+
+  *#trialBalance(totals) {
+    for (const sums of totals) {
+      const { ledger, code, lateAccruals } = sums;
+      yield {
+        ...this.#ledgerCells(ledger),
+        code: code ?? 'between units',
+        label_unverified: textCell(this.labels.get(`${ledger}/${code}`)?.join(' ') ?? ''),
+        ...this.#balanceCells(sums),
+        accrued_after_cut_off: this.#amount(ledger, lateAccruals),
+        closing_with_accruals: this.#amount(ledger, closingOf(sums) + lateAccruals),
+      };
+    }
+  }
+
+  *#accounts(accounts) {
+    for (const sums of accounts) {
+      const { id, ledger, code } = sums;
+      if (code !== null)
+        yield {
+          ...this.#accountCells('', id),
+          ...this.#ledgerCells(ledger),
+          code,
+          ...this.#balanceCells(sums),
+        };
+    }
+  }
+
+  /** Lists a transfer between units once, by its debit side, unless the period has only its other side. */
+  async *#transfers() {
+    const { logs, period, scope } = this;
+    const unmatched = await UnmatchedLegs.of(logs, (posting) => period.includes(posting));
+    for await (const postings of postingsByTime(logs))
+      for (const posting of postings) {
+        const { entry } = posting;
+        const leg = entry[AT.leg];
+        if (entry[AT.kind] !== KIND.transfer || leg > FAR || !period.includes(posting)) continue;
+        const isAlone = leg !== BOTH && unmatched.has(posting);
+        if ((leg === FAR && !isAlone) || (isControlRecord(entry) && !this.withControlRecords))
+          continue;
+        const sides = isAlone ? ['debit', 'credit'][leg - HOME] : 'both';
+        yield this.#transferCells(posting, scope.kind === 'account' ? '' : sides);
+      }
+  }
+
+  #transferCells({ entry, unit, time }, sides) {
+    const [ledger, flags, amount] = [
+      u32(entry, AT.ledger),
+      u16(entry, AT.flags),
+      big(entry, AT.amount, 4),
+    ];
+    const day = this.period.days.dayOf(ledger, unit, time);
+    const note = this.#noteOf(entry);
+    const texts = ['reference', 'text', 'party_name', 'party_account'].map((name, i) => [
+      name,
+      textCell(note.get(i + 1) ?? ''),
+    ]);
+    return {
+      id: idCell(big(entry, AT.id, 4)),
+      kind: ['pending', 'post', 'void'].find((name) => (flags & FLAG[name]) !== 0) ?? 'transfer',
+      booked: timeText(time),
+      business_day: day === undefined ? '' : dayText(day),
+      ...this.#ledgerCells(ledger),
+      amount: this.#amount(ledger, amount),
+      posted: this.#amount(ledger, BigInt(effectOf(entry).posted) * amount),
+      ...this.#accountCells('debit_', big(entry, AT.id + 16, 4)),
+      ...this.#accountCells('credit_', big(entry, AT.id + 32, 4)),
+      sides,
+      code: u16(entry, AT.code),
+      pending_id: idCell(big(entry, AT.pendingId, 4)),
+      imported: (flags & FLAG.imported) !== 0,
+      ...(this.notes && Object.fromEntries(texts)),
+    };
+  }
+
+  /** Returns the texts of a transfer's own note by field number. An erased note has none. */
+  #noteOf(entry) {
+    const fields = fieldsOf(this.notes?.get(noteKey(entry, AT.timestamp)) ?? NOTHING);
+    return new Map(fields.map(([number, bytes]) => [number, new TextDecoder().decode(bytes)]));
+  }
+
+  /**
+   * Finds the names that the records register. A registration has the name's hash, so the text is
+   * proved whether it comes from its note or from the labels.
+   */
+  async #readNames() {
+    const taken = new Set();
+    for (const log of this.logs)
+      await eachRecord(log, (entry) => {
+        if (u16(entry, AT.code) !== BANK.name || !isRecordOn(entry, BANK.namesAccount)) return;
+        const [high, low] = [big(entry, AT.userData64, 2), u32(entry, AT.userData32)];
+        const key = `the name ${high}/${low} of ledger ${u32(entry, AT.ledger)}/0/0`;
+        // The first registration wins. Only one with the derived id is known to be the first if the
+        // records begin later than the books.
+        const isFirst =
+          !taken.has(key) &&
+          (log.range.sealFrom === null || big(entry, AT.id, 4) === hashOfText(key, 10));
+        taken.add(key);
+        const id = big(entry, AT.userData128, 4);
+        const texts = [this.#noteOf(entry).get(2), ...(this.labels.get(id) ?? [])];
+        const name = texts.find(
+          (text) => hashOfText(`name/${text}`, 12) === (high << 32n) + BigInt(low),
+        );
+        if (isFirst && name !== undefined)
+          this.#names.set(id, [...(this.#names.get(id) ?? []), name]);
+      });
+  }
+
+  #accountCells(prefix, id) {
+    const names = this.#names.get(id) ?? [];
+    const labels = (this.labels.get(id) ?? []).filter((label) => !names.includes(label));
+    return {
+      [`${prefix}account`]: idCell(id),
+      [`${prefix}name`]: textCell(names.join(' ')),
+      [`${prefix}label_unverified`]: textCell(labels.join(' ')),
+    };
+  }
+
+  #ledgerCells(ledger) {
+    const { currency = '', currencyCode = currency } = this.ledgers.get(ledger) ?? {};
+    return {
+      ledger,
+      currency_unverified: textCell(String(currencyCode)),
+      decimals_unverified: this.#decimals(ledger),
+    };
+  }
+
+  #balanceCells(sums) {
+    const { ledger, debitsBefore, creditsBefore } = sums;
+    return {
+      opening: this.#amount(ledger, debitsBefore - creditsBefore),
+      debits: this.#amount(ledger, sums.debits),
+      credits: this.#amount(ledger, sums.credits),
+      closing: this.#amount(ledger, closingOf(sums)),
+      debits_pending: this.#amount(ledger, sums.debitsPending),
+      credits_pending: this.#amount(ledger, sums.creditsPending),
+    };
+  }
+
+  /** Returns the ledger's decimal places in bundle.json, or 0 if they are missing or absurd. */
+  #decimals(ledger) {
+    const scale = this.ledgers.get(ledger)?.scale;
+    return Number.isInteger(scale) && scale >= 0 && scale <= 38 ? scale : 0;
+  }
+
+  #amount(ledger, minorUnits) {
+    const decimals = this.#decimals(ledger);
+    const digits = `${minorUnits < 0n ? -minorUnits : minorUnits}`.padStart(decimals + 1, '0');
+    const point = digits.length - decimals;
+    return `${minorUnits < 0n ? '-' : ''}${digits.slice(0, point)}${decimals > 0 ? '.' : ''}${digits.slice(point)}`;
+  }
+}
+
+const closingOf = ({ debitsBefore, creditsBefore, debits, credits }) =>
+  debitsBefore + debits - creditsBefore - credits;
+
+/** Whether a transfer only stores some of the bank's data: it is of 0 between its accounts, and blocks nothing. */
+function isControlRecord(entry) {
+  const isPlain = (u16(entry, AT.flags) & (FLAG.pending | FLAG.post | FLAG.void)) === 0;
+  return (
+    isPlain &&
+    big(entry, AT.amount, 4) === 0n &&
+    hasBankTag(entry, AT.id + 16) &&
+    hasBankTag(entry, AT.id + 32)
+  );
+}
+
 // --- a whole bundle ---
 
 /**
@@ -2659,6 +3268,9 @@ function unseenText(logs) {
  * - `witnesses`, `witnessed`: the auditor's list of witnesses, and their files.
  * - `acceptLost`: ids of predecessor clusters whose lost records are accepted.
  * - `retired`: ids of other clusters whose logs the witnesses' operators have removed.
+ * - `expect`: the scope that the bundle must have, such as 'all'.
+ * - `asked`, `from`, `to`: by `parseMoment`, when the bundle was asked for, and the period to cover.
+ * - `papers`: { labels, withControlRecords }. A VERIFIED result then has the working papers as `tables`.
  */
 export async function verifyBundle(bundle, options = {}) {
   const { policy, formerPolicy, since = [], explain = false, strict = false } = options;
@@ -2743,7 +3355,7 @@ export async function verifyBundle(bundle, options = {}) {
   if (kind === 'transfer') {
     await checkTransferIn(claims, units, transfer);
   } else if (hasPeriod) {
-    unmatched = await checkUnits(claims, logs, info);
+    unmatched = await checkUnits(claims, logs, info, options);
     const rest = `the checkpoint also covers the epochs up to ${size}, whose records you have not seen and which could contradict these`;
     if (kind === 'all' && info.toEpoch < size) claims.warn('epochs', 'beyond_period', rest);
   } else if (since.length === 0) {
@@ -2756,8 +3368,19 @@ export async function verifyBundle(bundle, options = {}) {
   const noteLogs = new Map();
   for (const unit of info.notes ?? [])
     noteLogs.set(unit, await openLog(`notes-${unit}`, `unit-${unit}`));
-  if (info.notes !== undefined && end().verdict !== 'FAILED')
-    await claims.check('all units', 'notes', () => checkNotes(logs, noteLogs, info));
+  /** Checks a claim that rests on all earlier ones. */
+  const then = (...claim) => (end().verdict === 'FAILED' ? undefined : claims.check(...claim));
+  const notes =
+    info.notes && (await then('all units', 'notes', () => checkNotes(logs, noteLogs, info)));
+  const { expect, asked, from, to, papers } = options;
+  if (expect !== undefined)
+    await then('bundle', 'expected', () => checkExpected(info, logs.get('epochs'), options));
+  if (asked !== undefined) await then('bundle', 'fresh', () => checkFresh(units, asked));
+  const needsPeriod =
+    (from ?? to) !== undefined || (papers !== undefined && kind !== 'trial-balance');
+  const period =
+    needsPeriod &&
+    (await then('all units', 'period', () => checkPeriod(claims, units, info, options)));
   if (end().verdict !== 'FAILED')
     await claims.check('bundle', 'contents', async () => {
       await checkUsed(files, used, logs);
@@ -2769,7 +3392,12 @@ export async function verifyBundle(bundle, options = {}) {
         `all else was proved, but for ${isBound ? '' : 'what the warnings call unbound, '}${rest}`,
       ];
     });
-  return end();
+  if (papers === undefined || end().verdict !== 'VERIFIED') return end();
+  const tables = new WorkingPapers(claims, logs.get('epochs'), units, info, period, {
+    ...papers,
+    notes,
+  }).tables();
+  return { ...end(), tables };
 }
 
 /**
@@ -2862,6 +3490,7 @@ export async function verifyDropped(bundle, lost, options) {
     verdict: holds() ? 'VERIFIED' : 'FAILED',
     claims: claims.all,
     warnings: claims.warnings,
+    ...(holds() && now.tables && { tables: now.tables }),
   };
 }
 
@@ -2968,67 +3597,147 @@ async function readSince(file, { policy, formerPolicy }) {
   return bytes;
 }
 
-const OPTIONS =
-  '--policy FILE, --since FILE, --strict, --witnesses FILE, --witnessed FILE, --former-policy FILE, --dropped FOLDER, --accept-lost CLUSTER, --retired CLUSTER, --explain and --json';
+/** The most rows in one CSV file. A spreadsheet takes 1,048,576. */
+const CSV_ROWS_MAX = 1_000_000;
 
-const CLUSTER_ID = /^[0-9a-f]+$/;
+/** Writes tables as CSV files (RFC 4180) into a new folder, which appears only once it is complete. */
+async function writeTables(folder, tables) {
+  const fs = await import('node:fs/promises');
+  const draft = await fs.mkdtemp(`${folder}.partial-`);
+  try {
+    for await (const [name, rows] of tables) {
+      let [count, path, text] = [0, `${draft}/${name}.csv`, ''];
+      for await (const row of rows) {
+        if (count % CSV_ROWS_MAX === 0 || text.length > 2 ** 20) {
+          await fs.appendFile(path, text);
+          text = '';
+        }
+        if (count % CSV_ROWS_MAX === 0) {
+          if (count > 0) path = `${draft}/${name}-${1 + count / CSV_ROWS_MAX}.csv`;
+          // The byte order mark tells spreadsheets that the file is UTF-8.
+          text = `\ufeff${Object.keys(row).join()}\r\n`;
+        }
+        text += `${Object.values(row).join()}\r\n`;
+        count += 1;
+      }
+      await fs.appendFile(path, text);
+    }
+    await fs.rename(draft, folder);
+  } finally {
+    await fs.rm(draft, { recursive: true, force: true });
+  }
+}
+
+/** Returns the absolute path of the folder for working papers. Throws unless it is new, and outside the bundle. */
+async function newFolderAt(path, bundle) {
+  const { existsSync } = await import('node:fs');
+  const { dirname, resolve } = await import('node:path');
+  const folder = resolve(path);
+  if (existsSync(folder)) throw new Error(`--csv: ${path} exists; name a new folder`);
+  await mustLieOutside(bundle, dirname(folder)).catch(() => {
+    throw new Error(`--csv: ${path} must be in a folder that exists, outside the bundle`);
+  });
+  return folder;
+}
+
+function matching(form, what) {
+  return (text) => {
+    if (form.test(text)) return text;
+    throw new Error(`${text} is not ${what}`);
+  };
+}
+
+const asGiven = (text) => text;
+const clusterId = matching(/^[0-9a-f]+$/, "a cluster's id");
+const scopeName = matching(
+  /^(all|trial-balance|consistency|(ledger|account|balance|transfer):(\d+|0x[0-9a-f]+))$/,
+  'all, trial-balance, consistency, ledger:NUMBER, account:ID, balance:ID or transfer:ID',
+);
+
+/**
+ * The command's options. One with a value has its placeholder, and the function that parses it. A
+ * FILE must lie outside the bundle.
+ */
+const OPTIONS = {
+  '--policy': ['FILE', readPolicy],
+  '--since': ['FILE', asGiven],
+  '--strict': [],
+  '--expect': ['SCOPE', scopeName],
+  '--asked': ['TIME', parseMoment],
+  '--from': ['DAY', parseMoment],
+  '--to': ['DAY', parseMoment],
+  '--witnesses': ['FILE', (file) => readPolicy(file, parseWitnesses)],
+  '--witnessed': ['FILE', readFile],
+  '--csv': ['FOLDER', asGiven],
+  '--labels': ['FILE', async (file) => parseLabels(await readFile(file))],
+  '--control-records': [],
+  '--former-policy': ['FILE', readPolicy],
+  '--dropped': ['FOLDER', asGiven],
+  '--accept-lost': ['CLUSTER', clusterId],
+  '--retired': ['CLUSTER', clusterId],
+  '--explain': [],
+  '--json': [],
+};
+
+/** Returns the options by their names in camel case, and the paths of the files that they name. */
+async function readOptions(args) {
+  const [options, files] = [{ since: [], witnessed: [], acceptLost: [], retired: [] }, []];
+  for (let i = 0; i < args.length; i += 1) {
+    const flag = args[i];
+    if (!flag.startsWith('-')) {
+      // A second folder would seem to have been checked too.
+      if (options.folder !== undefined) throw new Error(`${flag}: one folder at a time`);
+      options.folder = flag;
+      continue;
+    }
+    if (!Object.hasOwn(OPTIONS, flag)) {
+      const all = Object.entries(OPTIONS).map(([name, [what = '']]) => `${name} ${what}`.trim());
+      throw new Error(`${flag} is not an option; the options are ${all.join(', ')}`);
+    }
+    const [what, parse] = OPTIONS[flag];
+    if (what !== undefined && args[++i] === undefined)
+      throw new Error(`${flag} needs a ${what.toLowerCase()}`);
+    if (what === 'FILE') files.push(args[i]);
+    const value = what === undefined ? true : await parse(args[i]);
+    const name = flag.slice(2).replace(/-(.)/, (_, letter) => letter.toUpperCase());
+    options[name] = Array.isArray(options[name]) ? [...options[name], value] : value;
+  }
+  return [options, files];
+}
 
 async function parseArguments(args) {
-  const outside = [];
-  const options = {
-    since: [],
-    witnessed: [],
-    acceptLost: [],
-    retired: [],
-    explain: false,
-    json: false,
-  };
-  for (let i = 0; i < args.length; i += 1) {
-    const next = () => {
-      i += 1;
-      if (args[i] === undefined) throw new Error(`${args[i - 1]} needs a file`);
-      outside.push(args[i]);
-      return args[i];
-    };
-    const value = (form, what) => {
-      i += 1;
-      if (!form.test(args[i] ?? '')) throw new Error(`${args[i - 1]} needs ${what}`);
-      return args[i];
-    };
-    if (args[i] === '--explain') options.explain = true;
-    else if (args[i] === '--json') options.json = true;
-    else if (args[i] === '--strict') options.strict = true;
-    else if (args[i] === '--witnesses')
-      options.witnesses = await readPolicy(next(), parseWitnesses);
-    else if (args[i] === '--witnessed') options.witnessed.push(await readFile(next()));
-    else if (args[i] === '--accept-lost')
-      options.acceptLost.push(value(CLUSTER_ID, "a cluster's id"));
-    else if (args[i] === '--retired') options.retired.push(value(CLUSTER_ID, "a cluster's id"));
-    else if (args[i] === '--policy') options.policy = await readPolicy(next());
-    else if (args[i] === '--former-policy') options.formerPolicy = await readPolicy(next());
-    else if (args[i] === '--since') options.since.push(next());
-    else if (args[i] === '--dropped') options.dropped = next();
-    else if (!args[i].startsWith('-')) {
-      // A second folder would seem to have been checked too.
-      if (options.folder !== undefined) throw new Error(`${args[i]}: one folder at a time`);
-      options.folder = args[i];
-    } else throw new Error(`${args[i]} is not an option; the options are ${OPTIONS}`);
-  }
-  options.folder ??= '.';
-  if ((options.witnesses === undefined) !== (options.witnessed.length === 0))
-    throw new Error(
+  const [options, outside] = await readOptions(args);
+  const { folder = '.', policy, dropped, csv, labels, controlRecords, from, to } = options;
+  const misuse = [
+    [
+      (options.witnesses === undefined) !== (options.witnessed.length === 0),
       "--witnesses, your own list, and --witnessed, the bank's files, need each other",
-    );
-  for (const file of outside) await mustLieOutside(options.folder, file);
-  const since = await Promise.all(options.since.map((file) => readSince(file, options)));
-  if (options.dropped !== undefined) {
-    if (options.policy === undefined || options.formerPolicy === undefined)
-      throw new Error('--dropped needs --policy and --former-policy');
-    for (const file of outside)
-      if (file !== options.dropped) await mustLieOutside(options.dropped, file);
-    options.lost = await openFolder(options.dropped);
-  }
-  return { ...options, since, files: await openFolder(options.folder) };
+    ],
+    [dropped && !(policy && options.formerPolicy), '--dropped needs --policy and --former-policy'],
+    [
+      options.expect === 'all' && !options.asked,
+      '--expect all needs --asked, the time at which you asked for the bundle',
+    ],
+    [
+      csv !== undefined && !policy,
+      '--csv needs --policy, because only verified books become working papers',
+    ],
+    [csv === undefined && (labels ?? controlRecords), '--labels and --control-records need --csv'],
+    [from?.first > to?.last, '--from is after --to'],
+  ].find(([isWrong]) => isWrong);
+  if (misuse !== undefined) throw new Error(misuse[1]);
+  for (const file of [...outside, dropped ?? []].flat()) await mustLieOutside(folder, file);
+  for (const file of dropped === undefined ? [] : outside) await mustLieOutside(dropped, file);
+  return {
+    ...options,
+    since: await Promise.all(options.since.map((file) => readSince(file, options))),
+    lost: dropped === undefined ? undefined : await openFolder(dropped),
+    files: await openFolder(folder),
+    ...(csv !== undefined && {
+      csv: await newFolderAt(csv, folder),
+      papers: { labels, withControlRecords: controlRecords },
+    }),
+  };
 }
 
 /** Runs the command: prints the result of each check, and returns the exit code. */
@@ -3046,9 +3755,15 @@ export async function main(
     refuse(error.message);
     return 2;
   }
-  const { verdict, claims, warnings } = await (options.lost === undefined
+  const { verdict, claims, warnings, tables } = await (options.lost === undefined
     ? verifyBundle(options.files, options)
     : verifyDropped(options.files, options.lost, options));
+  try {
+    if (tables !== undefined) await writeTables(options.csv, tables);
+  } catch (error) {
+    refuse(`the bundle is verified, but the working papers could not be written: ${error.message}`);
+    return 2;
+  }
   if (options.json) {
     const plain = (_, value) => (typeof value === 'bigint' ? String(value) : value);
     for (const line of JSON.stringify({ verdict, claims, warnings }, plain, 2).split('\n'))

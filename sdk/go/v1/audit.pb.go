@@ -359,7 +359,10 @@ type ExportRequest struct {
 	// With the scope `transfer`: the archived transfer's log entries from a backup, one for each
 	// unit. Send them after a request without them was refused with FAILED_PRECONDITION (`archived`).
 	// An entry that is not in the unit's log fails with INVALID_ARGUMENT (`backup_foreign`).
-	Archived      []*ArchivedEntry `protobuf:"bytes,12,rep,name=archived,proto3" json:"archived,omitempty"`
+	Archived []*ArchivedEntry `protobuf:"bytes,12,rep,name=archived,proto3" json:"archived,omitempty"`
+	// With the scope `consistency`: adds files `frontier-<size>` for each checkpoint and those in `since`, with
+	// which `evenkeel audit witness` can close a log. Verifiers refuse such a bundle. Ignored before cluster version 27.
+	Frontiers     bool `protobuf:"varint,13,opt,name=frontiers,proto3" json:"frontiers,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -497,6 +500,13 @@ func (x *ExportRequest) GetArchived() []*ArchivedEntry {
 		return x.Archived
 	}
 	return nil
+}
+
+func (x *ExportRequest) GetFrontiers() bool {
+	if x != nil {
+		return x.Frontiers
+	}
+	return false
 }
 
 type isExportRequest_Scope interface {
@@ -1489,7 +1499,7 @@ const file_evenkeel_v1_audit_proto_rawDesc = "" +
 	"\vSealRequest\x12\x14\n" +
 	"\x05epoch\x18\x01 \x01(\rR\x05epoch\"$\n" +
 	"\fSealResponse\x12\x14\n" +
-	"\x05epoch\x18\x01 \x01(\rR\x05epoch\"\xa3\x03\n" +
+	"\x05epoch\x18\x01 \x01(\rR\x05epoch\"\xc1\x03\n" +
 	"\rExportRequest\x12\x12\n" +
 	"\x03all\x18\x01 \x01(\bH\x00R\x03all\x12\x18\n" +
 	"\x06ledger\x18\x02 \x01(\rH\x00R\x06ledger\x12\x1a\n" +
@@ -1503,7 +1513,8 @@ const file_evenkeel_v1_audit_proto_rawDesc = "" +
 	"\x05since\x18\n" +
 	" \x03(\tR\x05since\x12\x14\n" +
 	"\x05notes\x18\v \x01(\bR\x05notes\x126\n" +
-	"\barchived\x18\f \x03(\v2\x1a.evenkeel.v1.ArchivedEntryR\barchivedB\a\n" +
+	"\barchived\x18\f \x03(\v2\x1a.evenkeel.v1.ArchivedEntryR\barchived\x12\x1c\n" +
+	"\tfrontiers\x18\r \x01(\bR\tfrontiersB\a\n" +
 	"\x05scope\"a\n" +
 	"\rArchivedEntry\x12\x12\n" +
 	"\x04unit\x18\x01 \x01(\rR\x04unit\x12\x12\n" +
