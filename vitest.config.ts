@@ -51,7 +51,7 @@ const SLOW = [
   'consensus/quorum-exhaustive.test.ts',
   'ledger/audit/published-proofs.test.ts',
   'server/core/codec/fuzz.test.ts',
-  'test/random-bundles.test.ts',
+  'test/{dishonest-clusters,random-bundles}.test.ts',
   'tools/migrate/generate/*.test.ts',
 ];
 

@@ -5,10 +5,10 @@ import type { BundleRequest, BundleScope } from '../../../ledger/audit/bundle/re
 import { verifyBundle } from '../../../ledger/audit/bundle/verify.mjs';
 import { Random } from '../../../ledger/testing/random.ts';
 import { VERIFIER } from '../../../package/files.ts';
+import { factsOf } from '../testing/facts.ts';
 import {
   type Claimed,
   ENTRY_BYTES,
-  entryIn,
   ForgedLog,
   forge,
   NOTE_ROW_BYTES,
@@ -22,61 +22,6 @@ import { drawFork, EPOCHS, type Fork, type History } from '../testing/two-histor
 const SEED = Number(process.env.EVENKEEL_SEED ?? 1);
 const CASES = process.env.EVENKEEL_EXHAUSTIVE === undefined ? 500 : 10_000;
 const CASES_OF_FORK = 50;
-const DAY_NS = 86_400_000_000_000n;
-
-/** Reads a bundle as a user would: what it says of transfers, of each account's days, of balances and of notes. */
-function factsOf(files: Files): Map<string, string> {
-  const facts = new Map<string, string>();
-  const { fromEpoch, toEpoch } = JSON.parse(files.get('bundle.json')!.toString());
-  const [id, debit, credit, amount] = [32, 48, 64, 80].map(
-    (at) => (entry: Buffer) => entry.readBigUInt64LE(at),
-  );
-  // The seal of epoch e is on day 2e - 1.
-  const epochOf = (entry: Buffer) => Number(entry.readBigUInt64LE(24) / DAY_NS / 2n) + 1;
-  const addTransfer = (entry: Buffer) =>
-    facts.set(
-      `transfer ${id!(entry)}`,
-      `${amount!(entry)} from ${debit!(entry)} to ${credit!(entry)}`,
-    );
-  for (const [path, bytes] of files) {
-    const [folder, name] = path.split('/');
-    if (name === 'transfer-0.tlog-proof') addTransfer(entryIn(bytes));
-    if (name === 'states-from.bin' || name === 'states-to.bin') {
-      for (const state of rowsOf(bytes, 128))
-        facts.set(
-          `balance of ${state[0]} at ${name === 'states-to.bin' ? toEpoch : fromEpoch}`,
-          state.toString('hex', 32, 96),
-        );
-    }
-    if (name === 'totals.bin')
-      facts.set(`totals of ${folder} at ${toEpoch}`, bytes.toString('hex', 40));
-    if (name === 'records.bin') {
-      const transfers = rowsOf(bytes, ENTRY_BYTES).filter((entry) => entry[17] === 1);
-      transfers.forEach(addTransfer);
-      for (const state of rowsOf(files.get(`${folder}/states-to.bin`)!, 128)) {
-        const own = transfers.filter((one) =>
-          [debit!(one), credit!(one)].includes(BigInt(state[0]!)),
-        );
-        for (let epoch = fromEpoch + 1; epoch <= toEpoch; epoch += 1)
-          facts.set(
-            `postings of ${state[0]} in ${epoch}`,
-            own
-              .filter((one) => epochOf(one) === epoch)
-              .map(id!)
-              .join(),
-          );
-      }
-    }
-    if (name !== 'entries.bin') continue;
-    let contents = files.get(`${folder}/contents.bin`)!;
-    for (const row of rowsOf(bytes, NOTE_ROW_BYTES).filter((one) => one[8 + 17] === 11)) {
-      const end = 4 + contents.readUInt32LE();
-      if (end > 4) facts.set(`note of ${id!(row.subarray(8))}`, contents.toString('utf8', 22, end));
-      contents = contents.subarray(end);
-    }
-  }
-  return facts;
-}
 
 /** An auditor who has accepted some bundles. The last had the records of `shown`. */
 interface Auditor {

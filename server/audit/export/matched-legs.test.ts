@@ -9,6 +9,7 @@ import {
   type MadeUpTransfer,
   MadeUpUnit,
   madeUpLogs,
+  NO_HOLD,
   openRow,
   slotsOf,
 } from '../testing/made-up-logs.ts';
@@ -17,8 +18,6 @@ import { filesOf, inMemory, smallBank } from '../testing/small-bank.ts';
 const SENT: MadeUpTransfer = { id: 100n, debit: 1n, credit: 9n, amount: 50n, moves: [0n, 50n] };
 const CENTS = (amount: bigint) => ({ amount, moves: [0n, amount] }) as const;
 const RESERVED = { flags: TransferFlag.pending, moves: [50n, 0n] } as const;
-/** From cluster version 20 on, the debit side of a crossing has this mark, and no hold precedes it. */
-const CHAINED = 1 << 8;
 
 function twoUnits() {
   const slots = slotsOf(8n, 9n);
@@ -29,7 +28,7 @@ function twoUnits() {
     home,
     far,
     send: (more = {}) =>
-      home.transfer({ ...SENT, leg: RowKind.debitSide | CHAINED, otherUnit: 2, ...more }),
+      home.transfer({ ...SENT, leg: RowKind.debitSide | NO_HOLD, otherUnit: 2, ...more }),
     receive: (more = {}) =>
       far.transfer({ ...SENT, leg: RowKind.creditSide, otherUnit: 1, ...more }),
   };

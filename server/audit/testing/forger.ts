@@ -4,7 +4,7 @@ import { formatCheckpoint } from '../../../ledger/audit/checkpoint.ts';
 import { cosign } from '../../../ledger/audit/cosignature.ts';
 import { epochEntry } from '../../../ledger/audit/epochs.ts';
 import { leafHash } from '../../../ledger/audit/hash.ts';
-import { formatVerifierKey } from '../../../ledger/audit/key.ts';
+import { formatVerifierKey, type SignerKey } from '../../../ledger/audit/key.ts';
 import { MemoryHashes } from '../../../ledger/audit/memory-hashes.ts';
 import { formatNote, signText } from '../../../ledger/audit/note.ts';
 import {
@@ -16,7 +16,7 @@ import {
   type TreeHead,
 } from '../../../ledger/audit/tree.ts';
 import { AuditKeys } from '../signing/keys.ts';
-import { cosignerKey, madeUpPolicy } from './made-up-logs.ts';
+import { CLUSTER, cosignerKey, madeUpPolicy } from './made-up-logs.ts';
 import type { Files } from './tampering.ts';
 
 export const ENTRY_BYTES = 176;
@@ -25,15 +25,26 @@ export const NOTE_ROW_BYTES = 8 + ENTRY_BYTES;
 export const SECRET = `${'5'.repeat(64)}\n${'6'.repeat(64)}`;
 
 const keys = new AuditKeys(`${SECRET}\n`, 'test');
-const FOLDERS = ['epochs', 'unit-1', 'unit-2'];
-const LOG_KEYS = [0, 1].map((generation) =>
-  FOLDERS.map((name) => keys.logKey(`evenkeel/c0ffee/${name}`, generation)),
-);
 const COSIGNERS = ['hz1', 'hz2'].map(cosignerKey);
+const knownKeys = new Map<string, SignerKey>();
 
-export const POLICY = Buffer.from(
-  LOG_KEYS[1]!.map((key) => `log ${formatVerifierKey(key)}\n`).join('') + madeUpPolicy(keys, 2),
-);
+/** The key that signs under this name in a cluster. The logs of `madeUpLogs` are of CLUSTER. */
+export function logKeyOf(cluster: string, name: string, generation = 0): SignerKey {
+  const id = `${cluster}/${name}/${generation}`;
+  if (!knownKeys.has(id)) knownKeys.set(id, keys.logKey(`evenkeel/${cluster}/${name}`, generation));
+  return knownKeys.get(id)!;
+}
+
+export const LOG_NAMES = ['epochs', 'unit-1', 'unit-2'];
+
+export function policyOf(cluster: string): Buffer {
+  const logs = [...LOG_NAMES, 'bundle'].flatMap((name) =>
+    [0, 1].map((generation) => `log ${formatVerifierKey(logKeyOf(cluster, name, generation))}\n`),
+  );
+  return Buffer.from(logs.join('') + madeUpPolicy(keys, 2).replace(/^log .*\n/gm, ''));
+}
+
+export const POLICY = policyOf(CLUSTER);
 
 export function rowsOf(bytes: Buffer, length: number): Buffer[] {
   return Array.from({ length: bytes.length / length }, (_, i) =>
@@ -54,10 +65,10 @@ export class ForgedLog {
   readonly hashes = new MemoryHashes();
   readonly checkpoint: string;
 
-  constructor(number: number, entries: readonly Buffer[], generation = 0) {
+  constructor(number: number, entries: readonly Buffer[], generation = 0, cluster = CLUSTER) {
     this.entries = entries;
     addLeaves(this.hashes, 0, Buffer.concat(entries.map(leafHash)));
-    const key = LOG_KEYS[generation]![number]!;
+    const key = logKeyOf(cluster, LOG_NAMES[number]!, generation);
     const text = formatCheckpoint({ origin: key.name, ...this.head(entries.length) });
     const signatures = [signText(text, key), ...COSIGNERS.map((one) => cosign(text, one, 1))];
     this.checkpoint = formatNote({ text, signatures });
@@ -111,7 +122,12 @@ export interface Claimed {
  * Returns the bundle `content` with its checkpoints and proofs replaced by those of the forged
  * logs. The manifest must be signed again.
  */
-export function forge(content: Files, { units, epochs }: Claimed, generation = 0): Files {
+export function forge(
+  content: Files,
+  { units, epochs }: Claimed,
+  generation = 0,
+  cluster = CLUSTER,
+): Files {
   const files = new Map([...content].filter(([path]) => !/^epochs|consistency-/.test(path)));
   const put = (path: string, bytes: string | Buffer) => files.set(path, Buffer.from(bytes));
   const info = JSON.parse(content.get('bundle.json')!.toString());
@@ -124,6 +140,7 @@ export function forge(content: Files, { units, epochs }: Claimed, generation = 0
     0,
     epochs.map((heads, i) => Buffer.from(epochEntry(i + 1, heads))),
     generation,
+    cluster,
   );
   const numbers = epochs.map((_, i) => i + 1);
   for (const [name, text] of log.files(numbers)) put(`epochs/${name}`, text);
@@ -154,7 +171,7 @@ export function forge(content: Files, { units, epochs }: Claimed, generation = 0
       );
     }
   }
-  put('bundle.json', JSON.stringify(info));
+  put('bundle.json', JSON.stringify({ ...info, cluster }));
   put('verify.mjs', '');
   return files;
 }

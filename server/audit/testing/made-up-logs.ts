@@ -52,7 +52,9 @@ import { MadeUpNotes } from './made-up-notes.ts';
 // ledger machine. The format, the computed log, the exporter and the verifier are thus checked
 // against each other.
 
-const CLUSTER = 'c0ffee';
+export const CLUSTER = 'c0ffee';
+/** A flag for a transfer's `leg`: no hold preceded this side of a crossing. */
+export const NO_HOLD = 1 << 8;
 /** SQLite's file name for an in-memory database. */
 const IN_MEMORY = ':memory:';
 const { body } = AuditRecordWord;

@@ -13,7 +13,7 @@ export async function outcomeOf(files: Files, options: VerifyOptions): Promise<s
 }
 
 /** Signs a new manifest, as an operator with the bundle's key could. */
-export function signedAgain(files: Files, { keyOf }: ExportedLogs): Files {
+export function signedAgain(files: Files, { keyOf }: Pick<ExportedLogs, 'keyOf'>): Files {
   const manifest = new Manifest();
   for (const [path, bytes] of files) if (path !== 'MANIFEST') manifest.add({ path, bytes });
   return new Map([...files, ['MANIFEST', Buffer.from(manifest.sign(keyOf(0)))]]);
