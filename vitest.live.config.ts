@@ -10,7 +10,7 @@ delete process.env.EVENKEEL_SEED;
  */
 const SUITES = {
   smoke: '{failover,commands,recipes,readme-client,audit-bundle}',
-  banking: '{audit-reports,bank*,blocks,deposit-*,erasure,loan*,notes*,statement*}',
+  banking: '{audit-papers,audit-reports,bank*,blocks,deposit-*,erasure,loan*,notes*,statement*}',
   operations:
     '{catch-up,certificates,founders,machines,members,moving-over,releases,repairs,rollbacks,rooms,runbook,skipped-release,tls-switch,unit-commands,upgrade}',
   cities: '{arbiter*,city-*,promote*,salvage*,superseded,way-back}',

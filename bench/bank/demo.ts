@@ -97,10 +97,13 @@ const LONG_RETRY = { retryWindowMs: 120_000 };
 export function bankDemo(options: BankDemoOptions): Promise<BankReport> {
   // Simulated days last only seconds, so lift the minimum age for archiving.
   const overrides = { archive: { minimumDays: 0 } };
-  return onCluster(options, { zones: 3, overrides }, (cluster) => run(cluster, options));
+  return onCluster(options, { zones: 3, overrides }, (cluster) => bankDemoOn(cluster, options));
 }
 
-async function run(cluster: LocalCluster, options: BankDemoOptions): Promise<BankReport> {
+export async function bankDemoOn(
+  cluster: LocalCluster,
+  options: BankDemoOptions,
+): Promise<BankReport> {
   const { borrowers, days, hasFaults, outDir, archiveDays, progress, onWait = () => {} } = options;
   const began = performance.now();
   progress(`opening ${borrowers} loans`);

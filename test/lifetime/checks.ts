@@ -21,7 +21,7 @@ import { keysOf, unarchived } from './books.ts';
 import type { Customers } from './customers.ts';
 import type { Life } from './life.ts';
 import { LEDGER } from './orders.ts';
-import { cosign } from './witness.ts';
+import { closeFormers, cosign } from './witness.ts';
 
 const RETRIES = 12;
 const NOT_POSTED = TransferFlag.pending | TransferFlag.voidPendingTransfer;
@@ -206,6 +206,7 @@ async function checkAudit(life: Life): Promise<void> {
   await savePolicy(life);
   const before = () => rmSync(office.path('bundle'), { recursive: true, force: true });
   await office.type(`audit export bundle ${since}`, { as: 'backup', before });
+  if (life.hasSucceeded) await closeFormers(life);
   await cosign(life, '--bundle bundle -o seen.json');
   const witnessed = '--witnesses witnesses.txt --witnessed seen.json';
   await office.once(`audit verify bundle --policy policy.txt ${since} ${former} ${witnessed}`);

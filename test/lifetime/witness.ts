@@ -17,3 +17,20 @@ export async function cosign({ office, witness }: Life, options = ''): Promise<s
   await office.type(line, { as: 'backup' });
   return '';
 }
+
+/** Closes the logs of all former clusters, with the keys that the job asks the operator to add. */
+export async function closeFormers(life: Life): Promise<void> {
+  const { office, witness } = life;
+  witness.register(readFileSync(office.path('policy.txt'), 'utf8'));
+  const line = `audit witness ${witness.url} --state witness`;
+  const formers = [...witness.clusters]
+    .slice(0, -1)
+    .map((id) => `--close ${id}`)
+    .join(' ');
+  const said = await office.type(`${line} ${formers}`, {
+    as: 'backup',
+    mayRefuse: 'witness_unregistered',
+  });
+  witness.register(said);
+  await cosign(life, formers);
+}

@@ -3,12 +3,13 @@ import { createServer, type IncomingMessage, type ServerResponse } from 'node:ht
 import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { beforeEach, expect, onTestFinished, test } from 'vitest';
 import { freePorts } from '../../live/cluster/free-ports.ts';
 import { until } from '../../live/until.ts';
 import { Cluster } from '../../proto/evenkeel/v1/cluster_pb.ts';
 import { GuardedCluster, ROOT } from '../../server/api/access/testing/cluster.ts';
-import { Command } from './support/command.ts';
+import { Command, EVENKEEL } from './support/command.ts';
 import { tempFolder } from './support/defer.ts';
 import { HAS_LITEWITNESS, startLitewitness } from './support/litewitness.ts';
 import { freePortRange } from './support/ports.ts';
@@ -55,7 +56,10 @@ async function openBank() {
   };
   await up('bank');
   const clusterId = await register();
-  writeFileSync(at('witnesses.txt'), `witness one ${witness.key}\nquorum one\n`);
+  const logs = readFileSync(at('policy.txt'), 'utf8')
+    .match(/^log .*\n/gm)!
+    .join('');
+  writeFileSync(at('witnesses.txt'), `${logs}witness one ${witness.key}\nquorum one\n`);
   for (const id of [1, 2]) await run(`account create ${id} --ledger EUR --code 1`);
   return {
     at,
@@ -68,6 +72,12 @@ async function openBank() {
     register,
     clusterId,
     cosign: `audit witness ${witness.url}`,
+    /** Closes a former cluster's logs, after the witness's operator has added the keys for that. */
+    async close(former: string, options = '') {
+      const line = `audit witness ${witness.url} --close ${former}${options}`;
+      witness.register(await run(line, 1));
+      await run(line);
+    },
   };
 }
 
@@ -85,20 +95,49 @@ test(
     await run('transfer 1 2 1000000.00 --ledger EUR --id 100');
 
     const manual = readFileSync(new URL('../../docs/operate/audit.md', import.meta.url), 'utf8');
-    const lines = /### The whole procedure\n(.*?)\n#/s.exec(manual)![1]!.match(/(?<=^ {4}).+/gm)!;
+    const lastYear = new Date().getUTCFullYear() - 1;
+    const lines = /## The whole procedure\n(.*?)\n#/s
+      .exec(manual.replaceAll(/ \\\n +/g, ' '))![1]!
+      .replaceAll('https://witness.example.com', witness.url)
+      .replaceAll(/\b202([56])-/g, (_, digit) => `${lastYear - 6 + Number(digit)}-`)
+      .match(/(?<=^ {7}).+/gm)!;
+    const shell = async (line: string, code = 0) => {
+      const script = line
+        .replace(/^evenkeel /, `${EVENKEEL.join(' ')} `)
+        .replace(/^node /, `${process.execPath} `);
+      const command = new Command(onTestFinished, ['-c', script], env, at(''), ['sh']);
+      expect((await command.ended).code, command.stdout + command.stderr).toBe(code);
+      return command.stdout;
+    };
+    const check = lines.at(-1)!.replace('--csv papers', '--csv more');
+    await run('audit export stale --since kept');
+    await run(`${cosign} --state JOBS_STATE --bundle stale -o stale.json`);
+    await sleep(1_100);
     let printed = '';
-    for (const line of lines.map((one) =>
-      one.replace('https://witness.example.com', witness.url),
-    )) {
-      if (line.startsWith('evenkeel ')) printed += await run(line.slice('evenkeel '.length));
-      else {
-        const shell = new Command(onTestFinished, ['-c', line], env, at(''), ['sh']);
-        expect((await shell.ended).code, shell.stdout + shell.stderr).toBe(0);
-        printed += shell.stdout;
-      }
-    }
+    cpSync(at('kept'), at('kept-before'));
+    for (const line of lines) printed += await shell(line);
     console.log(`${lines.join('\n')}\n${printed}`);
-    expect(printed).toMatch(/witness.example.com saw these logs at 20.*^VERIFIED$/ms);
+    expect(printed).toMatch(
+      /witness.example.com saw these logs at 20.*no witness saw.*^VERIFIED$/ms,
+    );
+
+    cpSync(at('kept-before'), at('kept'));
+    const failure = async (name: string) =>
+      /^FAIL .*\[(\w+)\]/m.exec(
+        await shell(check.replaceAll('books', name).replace('seen', name), 1),
+      )?.[1];
+    expect(await failure('stale')).toBe('stale');
+    const { toEpoch } = JSON.parse(readFileSync(at('books/bundle.json'), 'utf8'));
+    for (const [name, command, code] of [
+      ['empty', 'prove consistency empty', 'scope_other'],
+      ['gap', `export gap --from ${toEpoch}`, 'period_short'],
+      ['early', `export early --to ${toEpoch}`, 'period_short'],
+    ] as const) {
+      await run(`audit ${command} --since kept`);
+      await run(`${cosign} --state JOBS_STATE --bundle ${name} -o ${name}.json`);
+      expect(await failure(name)).toBe(code);
+    }
+    expect(readFileSync(at('kept'))).toEqual(readFileSync(at('kept-before')));
 
     await stop();
     rmSync(at('bank'), { recursive: true });
@@ -106,7 +145,8 @@ test(
     await up('bank');
     await run('transfer 1 2 0.01 --ledger EUR --id 100');
     expect(await run(cosign, 1)).toMatch(/witness_fork: .*more leaves than there are/);
-    for (const name of ['second', 'third']) await run(`audit export ${name}`);
+    for (let epoch = 0; epoch < 12; epoch += 1) await run('trial-balance');
+    await run('audit export third');
     const refusal = await run(`${cosign} --state fresh --bundle third -o forged.json`, 1);
     console.log(refusal);
     expect(refusal).toMatch(/witness_fork: .*422/);
@@ -166,45 +206,80 @@ test(
   'a promotion continues what the witness saw, and a restore that has lost some of it is noticed',
   BUDGET,
   async () => {
-    const { at, start, run, up, stop, register, clusterId, cosign } = await openBank();
+    const { at, start, run, up, stop, register, clusterId, cosign, close } = await openBank();
     await run('backup backup');
     await run('transfer 1 2 1.00 --ledger EUR');
     await run(cosign);
     await stop();
-    renameSync(at('policy.txt'), at('former.txt'));
-    const verify = `${WITNESSED} --former-policy former.txt`;
+    const verify = `audit verify books ${WITNESSED}`;
+    const hand = async (options = '') => {
+      rmSync(at('books'), { recursive: true, force: true });
+      await run('audit export books');
+      return run(`${cosign} --bundle books -o seen.json${options}`);
+    };
 
     const promote = 'promote --config bank/sh1-3/config.json';
     await run(`${promote} --reason flood ${/--confirm \w+/.exec(await run(promote))![0]}`);
     const server = start('server --config bank/sh1-3/config.json');
     await server.says('stdout', /"ready":true/, 60_000);
     expect(await run(cosign, 1)).toContain('witness_unregistered');
-    await register();
-    await run('audit export promoted');
-    expect(await run(`${cosign} --bundle promoted -o seen.json`)).not.toContain('warning');
-    expect(await run(`audit verify promoted ${verify}`)).toContain(
-      `begin with all that it saw of cluster ${clusterId}`,
-    );
+    const promotedId = await register();
+    expect(await hand()).toContain(`--close ${clusterId}`);
+    expect(await run(verify, 1)).toContain('[former_open]');
+    // The job's state may have been lost with the first city.
+    rmSync(at('witness-state'), { recursive: true });
+    await close(clusterId);
+    expect(await hand()).not.toContain('warning');
+    expect(await run(verify)).toContain(`begin with all that it saw of cluster ${clusterId}`);
     server.signal('SIGTERM');
     await server.ended;
 
     await run('restore backup --into restored');
     await up('restored');
     await register();
-    await run('audit export books');
-    expect(await run(`${cosign} --bundle books -o seen.json`)).toMatch(
-      RegExp(`warning: .*${clusterId}`),
-    );
-    expect(await run(`audit verify books ${verify}`, 1)).toContain(
-      'FAIL all logs witnesses [past_unproved]',
-    );
-    expect(await run(`audit verify books ${verify} --accept-lost ${clusterId}`)).toContain(
+    await expect(close(promotedId, ' --state forgetful')).rejects.toThrow('witness_unclosable');
+    await close(promotedId);
+    expect(await hand()).toMatch(RegExp(`warning: .*${clusterId}`));
+    expect(await run(verify, 1)).toContain('FAIL all logs witnesses [past_unproved]');
+    expect(await run(`${verify} --accept-lost ${clusterId} --accept-lost ${promotedId}`)).toContain(
       'WARN all logs [past_unproved]',
     );
-    await run(`${cosign} --state forgetful --bundle books -o seen.json`);
-    expect(await run(`audit verify books ${verify}`, 1)).toContain('[past_unproved]');
+    await hand(' --state forgetful');
+    expect(await run(verify, 1)).toContain('[former_open]');
+    expect(await run(`${verify} --retired ${clusterId}`)).toContain('WARN all logs [former_open]');
   },
 );
+
+test('a restore opens no second past, although the former cluster goes on', BUDGET, async () => {
+  const { at, run, up, stop, register, clusterId, cosign, close } = await openBank();
+  await run(cosign);
+  await run('backup backup');
+  await stop();
+  cpSync(at('policy.txt'), at('first-policy.txt'));
+  cpSync(at('witness-state'), at('first-state'), { recursive: true });
+  await run('restore backup --into restored');
+  await up('restored');
+  await register();
+  await run('transfer 1 2 0.01 --ledger EUR --id 100');
+  await run('audit export cent');
+  await run(`${cosign} --bundle cent -o seen.json`);
+  expect(await run(`audit verify cent ${WITNESSED}`, 1)).toContain('[former_open]');
+  await close(clusterId);
+  await run(`${cosign} --bundle cent -o seen.json`);
+  await run(`audit verify cent ${WITNESSED}`);
+  await stop();
+
+  await up('bank');
+  cpSync(at('first-policy.txt'), at('policy.txt'));
+  await run('transfer 1 2 1000000.00 --ledger EUR --id 100');
+  await run('audit export million');
+  for (const state of ['first-state', 'fresh']) {
+    const refusal = await run(`${cosign} --state ${state} --bundle million -o forged.json`, 1);
+    console.log(refusal);
+    expect(refusal).toContain('witness_closed');
+  }
+  expect(await run(`audit verify million ${WITNESSED}`, 1)).toContain('[unwitnessed]');
+});
 
 test(
   'with rights in force the job needs only the role auditor, and holds back archiving',

@@ -14,6 +14,8 @@ export interface Litewitness {
   readonly process: Command;
   /** Registers those logs and keys of a policy that are new, as the witness's operator would. */
   register(policy: string): void;
+  /** The ids of the clusters whose logs are registered, oldest first. */
+  readonly clusters: ReadonlySet<string>;
 }
 
 /** Starts the witness of filippo.io/torchwood on loopback, with a key and an agent of its own. */
@@ -39,14 +41,15 @@ export async function startLitewitness(defer: Defer, name: string): Promise<Lite
   const args = ['-name', name, '-key', fingerprint, '-ssh-agent', socket, '-listen', address];
   const witness = new Command(defer, args, {}, folder, ['litewitness']);
   await witness.says('stderr', /listening/, 30_000);
-  const known = new Set<string>();
+  const [known, clusters] = [new Set<string>(), new Set<string>()];
   const register = (policy: string): void => {
-    for (const [, key = '', origin = ''] of policy.matchAll(/^log ((\S+?)\+\S+)/gm)) {
+    for (const [, key = '', origin = ''] of policy.matchAll(/^\s*log ((\S+?)\+\S+)/gm)) {
       if (!known.has(origin))
         run('witnessctl', 'add-log', '-db', 'litewitness.db', '-origin', origin);
       if (!known.has(key))
         run('witnessctl', 'add-key', '-db', 'litewitness.db', '-origin', origin, '-key', key);
       known.add(origin).add(key);
+      clusters.add(origin.split('/')[1]!);
     }
   };
   return {
@@ -54,5 +57,6 @@ export async function startLitewitness(defer: Defer, name: string): Promise<Lite
     key: /vkey="?([^\s"]+)/.exec(witness.stderr)![1]!,
     process: witness,
     register,
+    clusters,
   };
 }

@@ -1,0 +1,151 @@
+import { readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { parse } from 'csv-parse/sync';
+import { expect, onTestFinished, test } from 'vitest';
+import { bankDemoOn } from '../../bench/bank/demo.ts';
+import { startCluster } from './support/cluster.ts';
+import { Command } from './support/command.ts';
+import { tempFolder } from './support/defer.ts';
+
+const IBAN = 'DE89370400440532013000';
+const FORMULA = '=HYPERLINK("x"),1';
+
+type Row = Record<string, string>;
+const cents = (amount = '') => BigInt(amount.replace('.', ''));
+const sum = (rows: Row[], column: string) =>
+  rows.reduce((all, row) => all + cents(row[column]), 0n);
+
+async function startAudit() {
+  const root = tempFolder(onTestFinished);
+  const cluster = await startCluster(onTestFinished, join(root, 'bank'), {}, { zones: 1 });
+  const env = { EVENKEEL_SERVERS: cluster.addresses.join() };
+  const run = async (line: string, code = 0) => {
+    const command = new Command(onTestFinished, line.split(' '), env, root);
+    expect((await command.ended).code, `${line}\n${command.stdout}${command.stderr}`).toBe(code);
+    return command;
+  };
+  const save = async (line: string, name: string) =>
+    writeFileSync(join(root, name), (await run(line)).stdout);
+  await save('audit policy', 'policy.txt');
+  const table = (path: string): Row[] =>
+    parse(readFileSync(join(root, `${path}.csv`)), { columns: true, bom: true });
+  return { root, cluster, run, save, table };
+}
+
+test("the demo bank's working papers tie to its balance sheet to the cent", {
+  timeout: 400_000,
+}, async () => {
+  const { root, cluster, run, save, table } = await startAudit();
+  const demo = { borrowers: 20, days: 12, hasFaults: false, outDir: root, progress: () => {} };
+  expect(await bankDemoOn(cluster, demo as never)).toMatchObject({ wrong: [] });
+  await run(`account open 900001 ${IBAN}`);
+  await run('day close 2023-07-13');
+  await run('audit export books');
+  await save('audit labels', 'labels.jsonl');
+
+  for (const [from, to] of [
+    ['2023-07-01', '2023-07-06'],
+    ['2023-07-07', '2023-07-13'],
+  ]) {
+    const period = `--from ${from} --to ${to} --labels labels.jsonl --csv ${to}`;
+    const { stdout } = await run(`audit verify books --policy policy.txt --strict ${period}`);
+    expect(stdout).not.toContain('WARN');
+    const sheet = JSON.parse((await run(`report balance-sheet ${to} --json`)).stdout);
+    const totals = table(`${to}/trial-balance`);
+    const closing = new Map(totals.map((row) => [row.code, cents(row.closing_with_accruals)]));
+    const reported = Object.entries({
+      assets: 1n,
+      liabilities: -1n,
+      equity: -1n,
+      memo: 1n,
+    }).flatMap(([section, sign]) =>
+      sheet[section].lines.map((line: Row) => ({ ...line, debit: sign * BigInt(line.amount!) })),
+    );
+    const ofCodes = reported.filter(({ code }) => code !== null);
+    expect(ofCodes.length).toBeGreaterThan(8);
+    for (const { code, name, debit } of ofCodes) {
+      expect([code, closing.get(`${code}`)]).toEqual([code, debit]);
+      expect(totals.find((row) => row.code === `${code}`)!.label_unverified).toBe(name);
+      closing.delete(`${code}`);
+    }
+    const rest = reported.filter(({ code, kind }) => code === null && kind !== 'memo_difference');
+    expect([...closing.values()].reduce((a, b) => a + b)).toBe(
+      rest.reduce((all, { debit }) => all + debit, 0n),
+    );
+    expect(sum(totals, 'accrued_after_cut_off')).toBe(0n);
+
+    const [accounts, transfers] = [table(`${to}/accounts`), table(`${to}/transfers`)];
+    for (const account of accounts) {
+      const on = (side: string) =>
+        transfers.filter(
+          (one) =>
+            one[`${side}_account`] === account.account && ['both', side].includes(one.sides!),
+        );
+      const movement = sum(on('debit'), 'posted') - sum(on('credit'), 'posted');
+      expect(cents(account.opening) + movement, account.account).toBe(cents(account.closing));
+    }
+    expect(transfers.filter(({ business_day: day }) => !(day! >= from! && day! <= to!))).toEqual(
+      [],
+    );
+    expect(transfers.filter(({ code }) => +code! > 9_000)).toEqual([]);
+    console.log(readFileSync(join(root, to!, 'trial-balance.csv'), 'utf8'));
+  }
+  const opening = table('2023-07-13/trial-balance').map((row) => [row.code, row.opening]);
+  expect(opening).toEqual(table('2023-07-06/trial-balance').map((row) => [row.code, row.closing]));
+  expect(table('2023-07-13/accounts').filter(({ name }) => name !== '')).toMatchObject([
+    { name: IBAN, label_unverified: '' },
+  ]);
+
+  const labels = readFileSync(join(root, 'labels.jsonl'), 'utf8');
+  writeFileSync(join(root, 'false.jsonl'), labels.replace(`"${IBAN}"`, JSON.stringify(FORMULA)));
+  await run(
+    'audit verify books --policy policy.txt --labels false.jsonl --control-records --csv all',
+  );
+  expect(
+    table('all/accounts').filter((row) => row.name! + row.label_unverified !== ''),
+  ).toMatchObject([{ name: '', label_unverified: `'${FORMULA}` }]);
+  expect(table('all/transfers').map(({ code }) => code)).toContain('9004');
+
+  await run(`audit prove balance ${IBAN} proof --at 2023-07-13`);
+  expect((await run('audit verify proof --policy policy.txt')).stdout).toContain(
+    'debits 0, credits 0',
+  );
+});
+
+test("a customer's balance is that of the moment, and not of the next seal", async () => {
+  const { run, table } = await startAudit();
+  for (const id of [1, 2]) await run(`account create ${id} --ledger EUR --code ${id}010`);
+  await run('trial-balance');
+  await run('transfer 1 2 100.00 --ledger EUR');
+  const moment = new Date().toISOString();
+  await sleep(5);
+  await run('transfer 1 2 3600.00 --ledger EUR');
+  const { stderr } = await run(`audit prove balance 2 proof --at ${moment}`);
+  for (const to of [/--to \S+/.exec(stderr)![0], `--to ${moment} --expect account:2 --csv papers`])
+    expect((await run(`audit verify proof --policy policy.txt ${to}`)).stdout).toMatch(
+      /^PASS all units period: account 2 .*: debits 0, credits 10000 /m,
+    );
+  expect(table('papers/accounts')).toMatchObject([{ account: '2', closing: '-100.00' }]);
+  for (const to of ['2020-01-01T00:00Z', '2200-01-01'])
+    expect((await run(`audit verify proof --policy policy.txt --to ${to}`, 1)).stdout).toContain(
+      '[period_short]',
+    );
+
+  await run('audit prove trial-balance totals');
+  const { stdout } = await run('audit verify totals --policy policy.txt --csv sums');
+  expect(stdout).toContain('PASS ledger 978 total: code 1010: debits 370000, credits 0');
+  expect(table('sums/trial-balance').slice(0, 2)).toMatchObject([
+    { code: '1010', closing: '3700.00', currency_unverified: 'EUR' },
+    { code: '2010', closing: '-3700.00' },
+  ]);
+  for (const wrong of [
+    '--csv sums',
+    '--csv totals/more',
+    '--csv none/more',
+    '--to 2026-02-30',
+    '--expect all',
+  ])
+    await run(`audit verify totals --policy policy.txt ${wrong}`, 2);
+  await run('audit verify totals --csv unsigned', 2);
+});
