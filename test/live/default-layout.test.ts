@@ -89,7 +89,8 @@ test('a bank on the cluster of a plain `init` grows to six servers under load, a
   // At 36 % a year, 1,000.00 cost 1.00 a day.
   expect(await Promise.all(loans.map(chargesOf))).toEqual([[5_00n], [6_00n]]);
   const { units } = await client.topology();
-  const serversOf = (unit: number) => units[unit - 1]!.placement!.servers.toSorted().join();
+  const serversOf = (unit: number) =>
+    units[unit - 1]!.placement!.servers.toSorted((a, b) => a - b).join();
   expect([serversOf(1), serversOf(2)]).toEqual(['1,2,3', '4,5,6']);
   for (const id of [4, 5, 6])
     expect(readdirSync(join(folderOf(id), 'data/books'))).not.toContain('unit-1.sqlite');

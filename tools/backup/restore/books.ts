@@ -43,10 +43,12 @@ export async function restoreBooks(
     return copies.at(-1)!;
   };
   const goalOf = (unit: number) => ({ crossings: crossings[unit - 1]!, membership });
-  // After a failure the caller deletes the folder, so no copy may still be running.
-  return buildUnits(chain, { ...options, erasures, whileVerifying }, goalOf).finally(() =>
-    Promise.allSettled(copies),
-  );
+  try {
+    return await buildUnits(chain, { ...options, erasures, whileVerifying }, goalOf);
+  } finally {
+    // After a failure the caller deletes the folder, so no copy may still be running.
+    await Promise.allSettled(copies);
+  }
 }
 
 /** Returns the path of one server's synced copy of restored books. Server 1 gets the original. */
