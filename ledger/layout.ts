@@ -188,7 +188,7 @@ export const RuleVersion = {
    * From this version, an audit export may ask a replica for a log's frontier, and for the content of
    * the period's first seal. No ledger rule changes.
    */
-  fullerExports: 27,
+  frontiersAndOpenings: 27,
   /** The newest version that this release can apply. */
   last: 27,
 } as const;

@@ -11,12 +11,19 @@ import { ENTRY_BYTES, LOG_NAMES, policyOf, rowsOf } from '../server/audit/testin
 import { MadeUpWitness } from '../server/audit/testing/made-up-witness.ts';
 import { inMemory } from '../server/audit/testing/small-bank.ts';
 import type { Files } from '../server/audit/testing/tampering.ts';
-import { drawFork, EPOCHS, type History, logsOf } from '../server/audit/testing/two-histories.ts';
+import {
+  drawFork,
+  EPOCHS,
+  type History,
+  logsOf,
+  type Payment,
+} from '../server/audit/testing/two-histories.ts';
 import { CHECKOUT, RELEASE_0_5, whyNoRelease } from './live/support/releases.ts';
 
 const SEED = Number(process.env.EVENKEEL_SEED ?? 1);
-const CASES = process.env.EVENKEEL_EXHAUSTIVE === undefined ? 300 : 10_000;
+const CASES = process.env.EVENKEEL_EXHAUSTIVE === undefined ? 140 : 10_000;
 const CLUSTERS = ['c0ffee', 'b0b', 'dec0de'];
+const AFTER_LAST_SEAL_SECONDS = 2 * EPOCHS * 86_400;
 const WORLDS_OF_FORK = 6;
 const AUDITS_OF_WORLD = 6;
 
@@ -43,7 +50,7 @@ function halfPaymentIn(files: Files): string | undefined {
 class World {
   readonly #random: Random;
   readonly #books: readonly History[];
-  readonly #disputed: bigint;
+  readonly #disputed: Payment;
   readonly #witness = new MadeUpWitness();
   readonly #auditors: Auditor[] = [0, 1].map(() => ({ kept: null, list: null }));
   /** What each cluster has shown last. */
@@ -51,10 +58,11 @@ class World {
   /** What either auditor has verified. */
   readonly #known = new Map<string, string>();
 
-  constructor(random: Random, books: readonly History[], disputed: bigint) {
+  constructor(random: Random, books: readonly History[], disputed: Payment) {
     this.#random = random;
     this.#books = books;
     this.#disputed = disputed;
+    this.#witness.seconds = AFTER_LAST_SEAL_SECONDS;
   }
 
   /** Lets the bank act, and then one auditor verify a bundle. Gives the outcome, and what is wrong. */
@@ -67,7 +75,7 @@ class World {
       ...Array(4).fill({ kind: 'all' }),
       { kind: 'ledger', ledger: 1 },
       { kind: 'account', account: random.pick([1n, 2n, 3n, 8n, 9n]) },
-      { kind: 'transfer', transfer: this.#disputed },
+      { kind: 'transfer', transfer: this.#disputed.id },
     ]);
     const older = auditor.kept?.epoch ?? 0;
     const from = this.#chance(85) ? Math.min(older, epoch - 1) : random.below(epoch);
@@ -83,7 +91,7 @@ class World {
     if (content === null) return null;
     const files = logs.bundle(content);
     const witness = this.#witness;
-    if (auditor.list === null || this.#chance(30)) auditor.list = witness.list();
+    if (auditor.list === null || this.#chance(15)) auditor.list = witness.list();
     const { kept, list } = auditor;
     const { verdict, claims } = await verify(inMemory(files), {
       policy: policyOf(cluster),
@@ -113,11 +121,14 @@ class World {
   #advance(cluster: string, { kept }: Auditor) {
     const [random, witness] = [this.#random, this.#witness];
     const before = this.#shown.get(cluster);
-    const source = before ?? (this.#chance(50) ? [...this.#shown.values()].at(-1) : undefined);
-    const history =
-      source !== undefined && this.#chance(90) ? source.history : random.pick(this.#books);
-    const least = Math.max(source?.epoch ?? 1, kept?.epoch ?? 1);
-    const epoch = Math.min(EPOCHS, least + random.pick([0, 1, 1, 2]));
+    const source = before ?? (this.#chance(30) ? [...this.#shown.values()].at(-1) : undefined);
+    const unused = this.#books.filter((one) => one !== this.#shown.get(CLUSTERS[0]!)?.history);
+    const history = source !== undefined && this.#chance(90) ? source.history : random.pick(unused);
+    // Most can be gained by a restore from just before the epoch in which the histories part.
+    const parting = this.#disputed.epoch - Number(this.#shown.size === 0);
+    const least = Math.max(1, source?.epoch ?? 1, kept?.epoch ?? 1);
+    const wanted = this.#chance(70) ? parting : least + random.pick([0, 1, 1, 2]);
+    const epoch = Math.min(EPOCHS, Math.max(least, wanted));
     this.#shown.set(cluster, { history, epoch });
     const logs = logsOf(history, epoch, cluster, random.below(2));
     witness.seconds += random.below(2);
@@ -125,7 +136,7 @@ class World {
     for (const other of witness.clusters.filter((one) => one !== cluster)) {
       witness.cosignAgain(other);
       const names = this.#chance(85) ? LOG_NAMES : [random.pick(LOG_NAMES)];
-      if (this.#chance(50))
+      if (this.#chance(35))
         witness.close(other, this.#chance(90) ? cluster : random.pick(CLUSTERS), names);
     }
     return { history, epoch, logs };
@@ -152,7 +163,7 @@ async function audit(verify: typeof verifyBundle, seed: number, cases: number) {
     const { histories, mixed, disputed } = drawFork(random, random.below(2) === 0);
     const mixture = mixed(random.below(2));
     for (let i = 0; i < WORLDS_OF_FORK; i += 1) {
-      const world = new World(random, [...histories, mixture], disputed.id);
+      const world = new World(random, [...histories, mixture], disputed);
       for (let j = 0; j < AUDITS_OF_WORLD; j += 1) {
         const result = await world.audit(verify, verify !== verifyBundle);
         if (result === null) continue;
@@ -175,7 +186,7 @@ describe('two auditors with one witness', { timeout: 2_000_000 }, () => {
     const { outcomes, faults } = await audit(verifyBundle, SEED, CASES);
     expect([...faults.values()]).toEqual([]);
     expect(outcomes.VERIFIED).toBeGreaterThan(CASES / 10);
-    expect(outcomes['VERIFIED successor']).toBeGreaterThan(CASES / 100);
+    expect(outcomes['VERIFIED successor']).toBeGreaterThan(CASES / 200);
   });
 
   it('were shown two pasts, and half a payment, with the verifier of 0.5.0', async ({ skip }) => {

@@ -78,8 +78,12 @@ async function proveBalance(
     to = (await businessPeriod(scope, { ...flags, to: flags.at ?? '' })).to ?? to;
   if (to === null || 'epoch' in to)
     return makeBundle(folder, flags, { from: null, to }, () => scope);
-  await makeBundle(folder, flags, { from: to, to }, () => ({ ...scope, kind: 'account' }));
-  console.error(`the verifier shows the balance of that moment with --to ${timeText(to.timeNs)}`);
+  const verifyTo = timeText(to.timeNs);
+  await makeBundle(folder, flags, { from: to, to }, () => ({ ...scope, kind: 'account' }), {
+    verifyTo,
+  });
+  if (!flags.json)
+    console.log(`the verifier shows the balance of that moment with --to ${verifyTo}`);
 }
 
 function accountScope(

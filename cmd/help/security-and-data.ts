@@ -135,7 +135,7 @@ export const DATA_HELP: Readonly<Record<string, HelpText>> = {
   ],
   'audit labels': [
     "print names for auditors' working papers",
-    "Print the accounts' IBANs and numbers, and the institutions' charts of accounts, for 'audit verify --labels'. No proof binds them, and the working papers say so.",
+    "Print the accounts' IBANs and numbers, and the institutions' charts of accounts, for 'audit verify --labels'. The working papers mark those that no proof binds.",
     'audit labels > labels.jsonl',
   ],
   'audit witness': [

@@ -50,7 +50,8 @@ test("the demo bank's working papers tie to its balance sheet to the cent", {
   ]) {
     const period = `--from ${from} --to ${to} --labels labels.jsonl --csv ${to}`;
     const { stdout } = await run(`audit verify books --policy policy.txt --strict ${period}`);
-    expect(stdout).not.toContain('WARN');
+    // The demo's days last seconds.
+    expect(new Set(stdout.match(/(?<=^WARN .*\[)\w+/gm))).toEqual(new Set(['cut_off_unusual']));
     const sheet = JSON.parse((await run(`report balance-sheet ${to} --json`)).stdout);
     const totals = table(`${to}/trial-balance`);
     const closing = new Map(totals.map((row) => [row.code, cents(row.closing_with_accruals)]));
@@ -89,7 +90,6 @@ test("the demo bank's working papers tie to its balance sheet to the cent", {
       [],
     );
     expect(transfers.filter(({ code }) => +code! > 9_000)).toEqual([]);
-    console.log(readFileSync(join(root, to!, 'trial-balance.csv'), 'utf8'));
   }
   const opening = table('2023-07-13/trial-balance').map((row) => [row.code, row.opening]);
   expect(opening).toEqual(table('2023-07-06/trial-balance').map((row) => [row.code, row.closing]));
@@ -121,8 +121,8 @@ test("a customer's balance is that of the moment, and not of the next seal", asy
   const moment = new Date().toISOString();
   await sleep(5);
   await run('transfer 1 2 3600.00 --ledger EUR');
-  const { stderr } = await run(`audit prove balance 2 proof --at ${moment}`);
-  for (const to of [/--to \S+/.exec(stderr)![0], `--to ${moment} --expect account:2 --csv papers`])
+  const { stdout: advice } = await run(`audit prove balance 2 proof --at ${moment}`);
+  for (const to of [/--to \S+/.exec(advice)![0], `--to ${moment} --expect balance:2 --csv papers`])
     expect((await run(`audit verify proof --policy policy.txt ${to}`)).stdout).toMatch(
       /^PASS all units period: account 2 .*: debits 0, credits 10000 /m,
     );

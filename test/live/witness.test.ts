@@ -73,7 +73,7 @@ async function openBank() {
     clusterId,
     cosign: `audit witness ${witness.url}`,
     /** Closes a former cluster's logs, after the witness's operator has added the keys for that. */
-    async close(former: string, options = '') {
+    close: async (former: string, options = '') => {
       const line = `audit witness ${witness.url} --close ${former}${options}`;
       witness.register(await run(line, 1));
       await run(line);

@@ -121,7 +121,7 @@ async function closeLog(job: ClosingJob, former: string, name: string): Promise<
   throw unclosable(origin);
 }
 
-/** Returns the frontier of the successor's log at `size`. It serves if that log continues the former one. */
+/** Returns the frontier of the successor's log at `size`. It equals the former log's if the successor continues that. */
 async function ownFrontier(
   { logs, names }: ClosingJob,
   name: string,
@@ -149,7 +149,7 @@ function unclosable(origin: string): FailedError {
     `${origin} can't be closed: it is closed already, or neither this cluster nor the --state folder has what the witness last saw of it`,
     {
       code: 'witness_unclosable',
-      hint: "use the --state of the former cluster's job. If that is lost, have the witness's operator remove the former logs, and confirm it to your auditors",
+      hint: "use the --state of the former cluster's job. If the logs are closed already, copy a file of --output to NAME.json.closed there. Otherwise have the witness's operator remove the former logs, and confirm it to your auditors",
     },
   );
 }

@@ -16,7 +16,13 @@ import {
   unsigned,
   type WitnessedLog,
 } from './source.ts';
-import { frontierKey, type LogClosing, type WitnessState, type WitnessStateFile } from './state.ts';
+import {
+  closedIn,
+  frontierKey,
+  type LogClosing,
+  type WitnessState,
+  type WitnessStateFile,
+} from './state.ts';
 
 /**
  * Maximum number of attempts to have a witness cosign all audit logs. A witness refuses a request
@@ -70,36 +76,36 @@ export async function witnessOnce(
       if ((await cosignAgain(witness, note)) !== null) state.cosigned[origin] = note;
     // Former clusters matter only in their successor's first round, and to auditors.
     const isFirst = !Object.keys(state.cosigned).map(clusterOf).includes(logs.clusterId);
-    const tellsOfFormers = isFirst || bundle !== undefined || close.length > 0;
+    const reportsFormers = isFirst || bundle !== undefined || close.length > 0;
     if (bundle !== undefined) await assertOwn(logs, bundle.checkpoint);
     if (close.length > 0)
       await withClosingKeys({ witness, logs, state, save }, close, async (job) => {
-        // A successor must be known to the witness, so that it can be closed in its turn.
+        // Closing can't be undone, so first make sure that the witness accepts the successor.
         await cosignNewest(witness, logs, [], state, save);
         for (const former of close) await closeCluster(job, former);
       });
     const { since, open, notContinued } = await formersOf(
-      tellsOfFormers ? state : NO_FORMERS,
+      reportsFormers ? state : NO_FORMERS,
       logs,
     );
     if (bundle !== undefined) since.push(bundle.checkpoint);
     const own = await cosignNewest(witness, logs, since, state, save);
     file.addToHistory(
       state,
-      own.map(({ checkpoint }) => withoutOwnSignatures(checkpoint)),
+      own.map(({ checkpoint }) => withoutBankSignatures(checkpoint)),
       Date.now(),
     );
     save();
-    const rounds = bundle === undefined ? [] : file.history();
+    const earlier: string[] = [];
+    for await (const [epochs, ...units] of bundle === undefined ? [] : file.history())
+      if (headOf(epochs!).size > bundle!.fromEpoch) earlier.push(...units);
     return {
       epoch: headOf(own[0]!.checkpoint).size,
       evidence: {
         version: 1,
         logs: [...own, ...open.map((checkpoint) => ({ checkpoint, proofs: {} }))],
-        closed: Object.values(state.closings).filter(({ checkpoint }) => checkpoint !== undefined),
-        earlier: rounds.flatMap(([epochs, ...units]) =>
-          headOf(epochs!).size > bundle!.fromEpoch ? units : [],
-        ),
+        closed: closedIn(state),
+        earlier,
       },
       notContinued,
       notClosed: [...new Set(open.map(clusterOf))],
@@ -133,7 +139,7 @@ async function formersOf(
   return { since, open, notContinued };
 }
 
-function withoutOwnSignatures(checkpoint: string): string {
+function withoutBankSignatures(checkpoint: string): string {
   const { text, signatures } = parseNote(checkpoint);
   return formatNote({
     text,

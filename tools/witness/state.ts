@@ -1,10 +1,14 @@
-import { appendFileSync, existsSync, mkdirSync } from 'node:fs';
+import { appendFileSync, createReadStream, existsSync, mkdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { createInterface } from 'node:readline';
 import { z } from 'zod';
 import { parseCheckpoint } from '../../ledger/audit/bundle/verify.mjs';
-import { parseOrNull, writeAtomicText } from '../../server/system/files/atomic-file.ts';
+import {
+  parseOrNull,
+  writeAtomic,
+  writeAtomicText,
+} from '../../server/system/files/atomic-file.ts';
 import { lockFolder } from '../../server/system/files/data-folder.ts';
-import { readTextFile } from '../../server/system/text/text-file.ts';
 import { FailedError } from '../terminal/exit.ts';
 
 /**
@@ -60,11 +64,21 @@ const schema = z.object({
 
 export type WitnessState = z.infer<typeof schema>;
 
+/**
+ * The closed logs have a file of their own, because a job of release 0.5.0 would drop them from the
+ * state. Any file for auditors has the same field, and can replace a lost one.
+ */
+const closedSchema = z.object({ closed: z.array(closing.required()).default([]) });
+
+export function closedIn({ closings }: WitnessState): LogClosing[] {
+  return Object.values(closings).filter(({ checkpoint }) => checkpoint !== undefined);
+}
+
 export const frontierKey = (origin: string, size: number): string => `${origin} ${size}`;
 
 /**
- * The history gets a round at most once an hour. While it is young, the interval is this fraction of
- * its age.
+ * The interval between the rounds that are added to the history: this fraction of the history's age, up to
+ * an hour.
  */
 const HISTORY_INTERVAL = { msMax: 3_600_000, ofAge: 1 / 100 };
 
@@ -91,13 +105,24 @@ export class WitnessStateFile {
   }
 
   read(): WitnessState {
-    const file = join(this.#folder, this.#name);
-    if (!existsSync(file))
-      return schema.parse({ version: 1, cosignedMs: 0, cosigned: {}, offered: {} });
-    const state = parseOrNull(schema, readTextFile(file));
-    if (state !== null) return state;
+    const state = this.#parse(this.#name, schema, {
+      version: 1,
+      cosignedMs: 0,
+      cosigned: {},
+      offered: {},
+    });
+    for (const one of this.#parse(this.#closedName, closedSchema, {}).closed)
+      state.closings[one.checkpoint.split('\n', 1)[0]!] = one;
+    return state;
+  }
+
+  #parse<Value>(name: string, form: z.ZodType<Value>, ifMissing: object): Value {
+    const file = join(this.#folder, name);
+    if (!existsSync(file)) return form.parse(ifMissing);
+    const value = parseOrNull(form, readFileSync(file, 'utf8').trim());
+    if (value !== null) return value;
     const hint =
-      'put back a copy or delete it; only what proves the end of former clusters is lost with it';
+      'put back a copy. If you delete it, the logs of former clusters may become impossible to close';
     throw new FailedError(`${file} is corrupt, or of a later release`, {
       code: 'witness_state_corrupt',
       hint,
@@ -105,6 +130,8 @@ export class WitnessStateFile {
   }
 
   write(state: WitnessState): void {
+    const closed = closedIn(state);
+    if (closed.length > 0) writeAtomic(this.#folder, this.#closedName, { closed });
     writeAtomicText(this.#folder, this.#name, `${JSON.stringify(state, null, 2)}\n`, 0o600);
   }
 
@@ -121,12 +148,17 @@ export class WitnessStateFile {
     state.historyMs = { first, last: nowMs };
   }
 
-  /** Returns the checkpoints of each round in the history, oldest first. */
-  history(): string[][] {
-    const lines = existsSync(this.#historyFile) ? readTextFile(this.#historyFile).split('\n') : [];
-    return lines
-      .map((line) => parseOrNull(z.array(z.string()), line))
-      .filter((round) => round !== null);
+  /** Yields the checkpoints of each round in the history, oldest first. */
+  async *history(): AsyncGenerator<string[]> {
+    if (!existsSync(this.#historyFile)) return;
+    for await (const line of createInterface(createReadStream(this.#historyFile))) {
+      const round = parseOrNull(z.array(z.string()), line);
+      if (round !== null) yield round;
+    }
+  }
+
+  get #closedName(): string {
+    return `${this.#name}.closed`;
   }
 
   get #historyFile(): string {

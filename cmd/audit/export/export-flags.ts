@@ -116,6 +116,7 @@ export async function makeBundle(
   flags: ExportFlags,
   period: Pick<BundleRequest, 'from' | 'to' | 'archived'>,
   scopeOf: (source: ExportSource) => BundleScope | Promise<BundleScope>,
+  moreJson: object = {},
 ): Promise<void> {
   const source = sourceOf(flags);
   const since = flags.since.map((file) => readCheckpoint(file));
@@ -143,7 +144,7 @@ export async function makeBundle(
       progress.note(
         `the bundle begins at the horizon, after epoch ${fromEpoch}: earlier records are archived, and only the backup has them`,
       );
-    if (flags.json) console.log(toJson({ folder, files, bytes, fromEpoch }));
+    if (flags.json) console.log(toJson({ folder, files, bytes, fromEpoch, ...moreJson }));
     else console.log(`${folder}: ${files} files, ${bytes} bytes`);
   });
 }

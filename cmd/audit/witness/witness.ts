@@ -47,7 +47,7 @@ export function register(audit: Command): void {
         '--close <cluster>',
         'after a restore or promotion: end the logs of this former cluster for good; repeatable',
       )
-        .argParser((text, before: string[] = []) => [...before, clusterIdOf(text)])
+        .argParser((text, before?: string[]) => [...(before ?? []), clusterIdOf(text)])
         .conflicts('every'),
     );
   withConnection(command, EXPORT_WAIT_SECONDS).action(run);

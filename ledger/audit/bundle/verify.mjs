@@ -49,6 +49,8 @@ const REASONS = {
   log_root: 'the records are not those of the log: one was changed, left out, added or moved',
   log_shrank: 'the log was longer before',
   log_unknown: 'the policy has no key of this log',
+  logs_unlisted:
+    "your list of witnesses has no 'log' line, so they may cosign these books under another name too",
   malformed: 'the data is not in any format that Evenkeel writes',
   manifest_form: 'the manifest has a malformed line',
   manifest_signature: 'the manifest must have one signature, by a key of the policy',
@@ -62,6 +64,7 @@ const REASONS = {
     'the logs are not shown to begin with all that a witness saw of a former cluster; have the bank account for what was lost, then give --accept-lost with this id',
   period_short: 'the bundle does not cover the period that you need; ask for a longer one',
   policy_form: 'the policy has a malformed line, or not exactly one quorum',
+  postdated: 'a record is dated after its seal, or a seal after the time at which it was seen',
   proof_form: 'not a proof with an entry',
   proof_index: 'the proof is of another leaf, or its rows are out of order',
   proof_length: 'the proof has too few or too many hashes',
@@ -882,6 +885,7 @@ function checkTotals(groups, seal, content) {
 function parseSeal(entry) {
   must(entry.length === ENTRY_BYTES && kindOf(entry) === KIND.seal, 'record_foreign', 'no seal');
   const body = entry.subarray(AT.id);
+  must(big(entry, AT.time, 2) <= big(body, 8, 2), 'postdated', `the seal of epoch ${u32(body, 0)}`);
   return {
     epoch: u32(body, 0),
     after: u32(body, 4),
@@ -1046,27 +1050,32 @@ function* inTransit(contents, slots) {
       const [amount, flags] = [big(transfer, 48, 4), u16(transfer, 118)];
       const outgoing = { transfer, ledger: u32(transfer, 112), from: unit, to: far };
       const isPending = (flags & FLAG.pending) !== 0;
-      const told = decided[far - 1].get(`${unit}/${u64(row, 8)}`);
-      const isThere = told !== undefined;
+      const decidedAmount = decided[far - 1].get(`${unit}/${u64(row, 8)}`);
+      const isDecided = decidedAmount !== undefined;
       if (kind === 0) {
         // A hold in the originating unit. Once the other unit has booked it, it is pending or
         // posted there too.
-        const pending = isPending && isThere ? 0n : amount;
-        const posted = !isPending && isThere ? -amount : 0n;
+        const pending = isPending && isDecided ? 0n : amount;
+        const posted = !isPending && isDecided ? -amount : 0n;
         if ((flags & FLAG.balancingCredit) === 0) yield { ...outgoing, pending, posted };
         else yield { ...outgoing, from: far, to: unit, pending: -pending, posted: -posted };
-      } else if (!isKept(row) && !isThere) {
+      } else if (!isKept(row) && !isDecided) {
         // A pending transfer has ended in the originating unit, but not yet in the other.
         const posted = (flags & FLAG.post) === 0 ? 0n : amount;
         yield { ...outgoing, pending: -big(row, 160, 4), posted };
-      } else if (isKept(row) && isThere) {
+      } else if (isKept(row) && isDecided) {
         // Decided, and booked in all units except those in which it is still open.
         const [debit, credit] = [transfer.subarray(16, 32), transfer.subarray(32, 48)];
         const [from, to] = [unitOf(slots, debit, credit), unitOf(slots, credit, debit)];
         const [ours, theirs] = [from, to].map((one) => waiting[one - 1].get(memberOf(transfer)));
         if (from === to || (ours ?? theirs) === undefined) continue;
-        const [mine, others] = [ours, theirs].map((one) => toBook(one, told));
-        const [pending, posted] = [others.pending - mine.pending, others.posted - mine.posted];
+        const [owedBySender, owedByReceiver] = [ours, theirs].map((one) =>
+          toBook(one, decidedAmount),
+        );
+        const [pending, posted] = [
+          owedByReceiver.pending - owedBySender.pending,
+          owedByReceiver.posted - owedBySender.posted,
+        ];
         yield { transfer, ledger: u32(ours ?? theirs, 128), from, to, pending, posted };
       }
     }
@@ -1106,9 +1115,9 @@ class UnmatchedLegs {
     return unmatched;
   }
 
-  /** Whether the posting's transfer is unmatched. */
-  has(posting) {
-    return this.byKey.has(UnmatchedLegs.#keyOf(UnmatchedLegs.#changeOf(posting)));
+  /** Whether the posting's transfer has only its debit or its credit leg. */
+  lacksLeg(posting) {
+    return Boolean(this.byKey.get(UnmatchedLegs.#keyOf(UnmatchedLegs.#changeOf(posting)))?.legs);
   }
 
   /** Adds (`sign` 1n) or subtracts (-1n) an amount in transit, as `inTransit` yields it. */
@@ -1338,8 +1347,8 @@ class LogFolder {
   range = null;
   /** In a bundle of all books: the period's seals, as { size, time }, and the time of its first record. */
   seals = [];
-  begin = null;
-  /** The cosignatures of the auditor's witnesses on this log, as { size, time }. */
+  firstRecordTime = null;
+  /** The cosignatures of the auditor's witnesses on this log, as { size, time }, oldest first. */
   sightings = [];
   /** For all books or a trial balance: the parsed content of the later seal. */
   content = null;
@@ -1487,10 +1496,14 @@ async function eachRecord(log, look) {
     for (const entry of cut(chunk, ENTRY_BYTES, 'records.bin')) look(entry);
 }
 
-/** Yields the postings in these units' folders in batches, as { entry, unit, time }, oldest first. */
+/**
+ * Yields the postings in these units' folders in batches, as { entry, unit, time }, oldest first. An
+ * imported transfer may be older than the seal before it, and then counts as booked right after that.
+ */
 async function* postingsByTime(logs) {
-  const sources = logs.map(({ files, folder, unit }) => {
-    return { unit, chunks: chunksOf(files, `${folder}/records.bin`), waiting: [] };
+  const sources = logs.map(({ files, folder, unit, range }) => {
+    const sealedAt = range.sealFrom?.timestamp ?? -1n;
+    return { unit, sealedAt, chunks: chunksOf(files, `${folder}/records.bin`), waiting: [] };
   });
   for (;;) {
     for (const source of sources) await readPostings(source);
@@ -1505,13 +1518,17 @@ async function* postingsByTime(logs) {
 }
 
 /** Reads chunks of a unit's records until some postings are `waiting`, or the file ends. */
-async function readPostings({ unit, chunks, waiting }) {
+async function readPostings(source) {
+  const { unit, chunks, waiting } = source;
   while (waiting.length === 0) {
     const { done, value } = await chunks.next();
     if (done) return;
-    for (const entry of cut(value, ENTRY_BYTES, 'records.bin'))
-      if (entry[AT.kind] === KIND.transfer || entry[AT.kind] === KIND.remainder)
-        waiting.push({ entry, unit, time: big(entry, AT.time, 2) });
+    for (const entry of cut(value, ENTRY_BYTES, 'records.bin')) {
+      if (entry[AT.kind] === KIND.seal) source.sealedAt = parseSeal(entry).timestamp;
+      if (entry[AT.kind] !== KIND.transfer && entry[AT.kind] !== KIND.remainder) continue;
+      const time = big(entry, AT.time, 2);
+      waiting.push({ entry, unit, time: time > source.sealedAt ? time : source.sealedAt + 1n });
+    }
   }
 }
 
@@ -1522,6 +1539,7 @@ async function readPostings({ unit, chunks, waiting }) {
 class Replay {
   postings = 0;
   place = -1n;
+  #lastTime = 0n;
   #trees = new SealedTrees(true);
 
   /**
@@ -1569,6 +1587,14 @@ class Replay {
     if (this.isWhole) await this.log.endOfContents(this.contents);
   }
 
+  /** Checks that a record's time lies between that of the record before it and the period's last seal. */
+  #mustBeInTime(entry) {
+    const time = big(entry, AT.time, 2);
+    if (time < this.#lastTime) must(false, 'backdated', `a record of ${timeText(time)}`);
+    if (time > this.sealTo.lastRow) must(false, 'postdated', `a record of ${timeText(time)}`);
+    if (this.isWhole) this.#lastTime = time;
+  }
+
   /**
    * Checks the order of records in a partial log, where hash chains fix only the order within each
    * account. Records are sorted by time, then by `rank`: a transfer, its released remainder, and
@@ -1583,6 +1609,7 @@ class Replay {
 
   async #apply(entry, leaf, index) {
     const kind = kindOf(entry);
+    this.#mustBeInTime(entry);
     if (kind === KIND.account) {
       const number = this.isWhole
         ? this.accountCount
@@ -1596,7 +1623,8 @@ class Replay {
       while (this.stops.length > 0 && big(entry, AT.time, 2) > this.stops[0].seal.lastRow)
         this.#passStop();
       if (this.lastSeal !== null) mustFollowSeal(entry, this.lastSeal);
-      if ((u16(entry, AT.flags) & FLAG.imported) === 0) this.log.begin ??= big(entry, AT.time, 2);
+      if ((u16(entry, AT.flags) & FLAG.imported) === 0)
+        this.log.firstRecordTime ??= big(entry, AT.time, 2);
       const moved = this.accounts.post(entry, leaf);
       must(moved >= (this.hasBothSides ? 2 : 1), 'account_missing');
       this.postings += moved;
@@ -1642,7 +1670,7 @@ class Replay {
     this.lastSeal = seal;
     this.sealBefore = index + 1;
     this.log.seals.push({ size: index + 1, time: seal.timestamp });
-    this.log.begin ??= seal.timestamp;
+    this.log.firstRecordTime ??= seal.timestamp;
     await this.#checkContent(seal);
   }
 
@@ -1849,7 +1877,7 @@ function transitText(rest, { byKey }) {
  * Checks that each cross-unit transfer in a bundle of all books has both its sides, or is among the
  * open crossings at an end of the period. `closing` has the contents of the later seals.
  */
-async function checkCrossings(claims, logs, unmatched, closing, slots, isExpected) {
+async function checkCrossings(claims, logs, unmatched, closing, slots, mustListOpening) {
   checkClearing(closing, slots);
   const begun = logs.length > 1 ? logs.filter(({ range }) => range.sealFrom !== null) : [];
   const isOpeningKnown = begun.every((log) => log.has('content-from.bin'));
@@ -1862,7 +1890,7 @@ async function checkCrossings(claims, logs, unmatched, closing, slots, isExpecte
     const gap =
       'this bundle, of release 0.5.0 or earlier, does not list what was in transit at its start';
     if (first === undefined)
-      claims.warn('all units', isExpected ? 'unbound' : 'opening_unlisted', gap);
+      claims.warn('all units', mustListOpening ? 'unbound' : 'opening_unlisted', gap);
     else {
       claims.warn(
         'all units',
@@ -1888,6 +1916,12 @@ async function readSlots(logs, units) {
     must(kindOf(entry) === KIND.slots, 'record_foreign', 'no slots');
     mustEqual(entry.subarray(32, 64), sha256(slots), 'slots_differ', `unit ${unit}`);
   }
+  for (const slot of cut(slots, 2, 'slots.bin'))
+    must(
+      units[u16(slot, 0) - 1] !== undefined,
+      'unit_missing',
+      `unit ${u16(slot, 0)} has accounts`,
+    );
   return ['they agree on where accounts live', slots];
 }
 
@@ -1932,7 +1966,7 @@ async function checkUnits(claims, logs, { scope, units, fromEpoch, toEpoch }, { 
   }
   if (contents.includes(undefined)) return;
   const inScope = units.map(({ unit }) => logs.get(`unit-${unit}`));
-  const canMatch = hasRecords(scope) && inScope.length > 1;
+  const canMatch = scope.kind === 'all' || (hasRecords(scope) && inScope.length > 1);
   const unmatched = await UnmatchedLegs.of(canMatch ? inScope : []);
   if (!isOfAll) return unmatched;
   if (scope.kind === 'trial-balance')
@@ -2065,7 +2099,7 @@ async function checkIds(claims, logs, unmatched) {
   // A cross-unit transfer is counted in the unit of its debit account, if the records have that
   // leg.
   const eachKey = async (look) => {
-    for (const { transfer, to, legs } of unmatched.byKey.values())
+    for (const { transfer, to, legs } of logs.length > 1 ? unmatched.byKey.values() : [])
       for (let i = legs; i < 0; i += 1)
         look(transfer.subarray(0, 16), { folder: `unit-${to}`, isFar: true });
     for (const log of logs)
@@ -2538,17 +2572,20 @@ function isExtension(seen, former) {
 const originOf = (cluster, log) => `evenkeel/${cluster}/${log === 0 ? 'epochs' : `unit-${log}`}`;
 
 /**
- * Checks what became of the other clusters that have held these books. Each one that is `demanded`
+ * Checks what became of the other clusters that have held these books. Each of `listedClusters`
  * must be closed, in a line of successors that ends with this cluster, whose logs (`own`) must begin
  * with theirs. For others in the witness's file a gap is only a warning. Returns the clusters that
  * this one continues. `keys` are the witness's.
  */
 function checkFormers(claims, { newest, closed }, own, keys, options) {
-  const { demanded, acceptLost = [], retired = [] } = options;
+  const { listedClusters, since = [], acceptLost = [], retired = [] } = options;
   const cluster = clusterOf(own[0].origin);
+  // An auditor who has kept a checkpoint of this cluster has seen how it began. The hashes for that
+  // proof may be archived by now.
+  const isFollowedAlready = since.some((bytes) => clusterOf(keptText(bytes)) === cluster);
   const endsOf = (former) => own.map((_, log) => closed.get(originOf(former, log)));
   /** Returns `former` and its successors before this cluster, or null if they don't lead to it. */
-  const lineFrom = (former, before = []) => {
+  const successionFrom = (former, before = []) => {
     if (former === cluster) return before;
     const ends = endsOf(former);
     const isClosed = ends.every(
@@ -2556,23 +2593,23 @@ function checkFormers(claims, { newest, closed }, own, keys, options) {
         end && end.successor === ends[0].successor && keys.every((key) => end.times.has(key)),
     );
     return isClosed && !before.includes(former)
-      ? lineFrom(ends[0].successor, [...before, former])
+      ? successionFrom(ends[0].successor, [...before, former])
       : null;
   };
-  const required = demanded.flatMap((former) => lineFrom(former) ?? former);
+  const mustBeClosed = listedClusters.flatMap((former) => successionFrom(former) ?? former);
   const mentioned = [...newest.keys(), ...closed.keys()].flatMap(
     (origin) => clusterOf(origin) ?? [],
   );
-  const gap = (former, code, accepted, text) => {
-    must(!required.includes(former) || accepted.includes(former), code, former);
+  const failOrWarn = (former, code, accepted, text) => {
+    must(!mustBeClosed.includes(former) || accepted.includes(former), code, former);
     claims.warn('all logs', code, text);
   };
   const continued = [];
-  for (const former of new Set([...required, ...mentioned])) {
+  for (const former of new Set([...mustBeClosed, ...mentioned])) {
     if (former === cluster) continue;
     const [ends, { name }] = [endsOf(former), keys[0]];
-    if (lineFrom(former) === null)
-      gap(
+    if (successionFrom(former) === null)
+      failOrWarn(
         former,
         'former_open',
         retired,
@@ -2580,10 +2617,10 @@ function checkFormers(claims, { newest, closed }, own, keys, options) {
       );
     else if (own.every((seen, log) => isExtension(seen, ends[log]))) continued.push(former);
     else
-      gap(
+      failOrWarn(
         former,
         'past_unproved',
-        acceptLost,
+        isFollowedAlready ? [former] : acceptLost,
         `the logs are not shown to begin with all that ${name} saw of cluster ${former}, which was closed after epoch ${ends[0].size}`,
       );
   }
@@ -2602,13 +2639,11 @@ async function checkWitnesses(claims, logs, options) {
   const cluster = clusterOf(checkpoint.origin);
   const heads = [checkpoint, ...(await lastHeads(logs))];
   const formerLogs = formerPolicy === undefined ? [] : parsePolicy(formerPolicy).logs;
-  const demanded = [...list.logs, ...formerLogs].flatMap(({ name }) => clusterOf(name) ?? []);
-  if (list.logs.length === 0 && options.expect !== undefined)
-    claims.warn(
-      'all logs',
-      'logs_unlisted',
-      "your list of witnesses has no 'log' line, so they may cosign these books under another name too",
-    );
+  const listedClusters = [...list.logs, ...formerLogs].flatMap(({ name }) => clusterOf(name) ?? []);
+  if (list.logs.length === 0 && options.expect !== undefined) {
+    must(!options.strict, 'logs_unlisted');
+    claims.warn('all logs', 'logs_unlisted', REASONS.logs_unlisted);
+  }
   const [signers, texts] = [new Set(), []];
   for (const [i, bytes] of witnessed.entries()) {
     const name = `file ${i + 1} of --witnessed`;
@@ -2626,9 +2661,11 @@ async function checkWitnesses(claims, logs, options) {
     if (keys.length === 0) continue;
     for (const key of keys) {
       signers.add(key);
-      texts.push(`${key.name} saw these logs at ${timeText(own[0].times.get(key))}`);
+      texts.push(
+        `${key.name} saw these logs at ${timeText(own[0].times.get(key))}, with ${own[0].size - checkpoint.size} later epochs`,
+      );
     }
-    const continued = checkFormers(claims, file, own, keys, { ...options, demanded });
+    const continued = checkFormers(claims, file, own, keys, { ...options, listedClusters });
     for (const former of continued)
       texts.push(`they begin with all that it saw of cluster ${former}, which is closed`);
     for (const { origin, size, times } of [...file.earlier, ...own]) {
@@ -2638,6 +2675,7 @@ async function checkWitnesses(claims, logs, options) {
         if (log && times.has(key)) log.sightings.push({ size, time: times.get(key) });
     }
   }
+  for (const { sightings } of logs.values()) sightings.sort((a, b) => Number(a.time - b.time));
   const missing = [...list.witnesses].filter(([, key]) => !signers.has(key)).map(([name]) => name);
   must(isQuorum(signers, list), 'witnesses_missing', `nothing from ${missing.join(', ')}`);
   return [texts.join('; ')];
@@ -2650,9 +2688,9 @@ async function checkWitnesses(claims, logs, options) {
  */
 function unseenText(logs) {
   let longest = { from: 0n, length: -1n };
-  for (const { sightings, seals, begin, range } of logs) {
-    let [seenUntil, next] = [range.sealFrom?.timestamp ?? begin, 0];
-    for (const { size, time } of sightings.sort((a, b) => Number(a.time - b.time))) {
+  for (const { sightings, seals, firstRecordTime, range } of logs) {
+    let [seenUntil, next] = [range.sealFrom?.timestamp ?? firstRecordTime, 0];
+    for (const { size, time } of sightings) {
       const length = time > seenUntil ? time - seenUntil : 0n;
       if (length > longest.length) longest = { from: seenUntil, length };
       while (next < seals.length && seals[next].size <= size) next += 1;
@@ -2670,6 +2708,7 @@ function unseenText(logs) {
 // --- what the auditor has asked for ---
 
 const DAY_MS = 86_400_000;
+const HOUR_NS = 3_600_000_000_000n;
 const startOfDay = (day) => BigInt(day * DAY_MS) * 1_000_000n;
 const dayText = (day) => new Date(day * DAY_MS).toISOString().slice(0, 10);
 
@@ -2694,22 +2733,30 @@ export function parseMoment(text) {
 
 /**
  * Checks that the bundle has the scope `expect`, such as `all` or `ledger:978`. Its records must
- * begin no later than the first of the older checkpoints. Without one, and without `from`, all books
+ * begin no later than any older checkpoint of the epochs. Without one, and without `from`, all books
  * must be there from the beginning. They must also reach their own checkpoint, which the auditor keeps.
  */
-function checkExpected({ scope, fromEpoch, toEpoch }, epochs, { expect, since = [], from }) {
+function checkExpected(
+  { scope, fromEpoch, toEpoch },
+  epochs,
+  { expect, since = [], allSince = since, from },
+) {
   const [kind, subject = ''] = expect.split(':');
   const own = `${scope.ledger ?? scope.account ?? scope.transfer ?? ''}`;
-  const isIt = kind === scope.kind && (subject && `${BigInt(subject)}`) === own;
+  // A statement proves a balance too.
+  const isKind = kind === scope.kind || (kind === 'balance' && scope.kind === 'account');
+  const isIt = isKind && (subject && `${BigInt(subject)}`) === own;
   must(isIt, 'scope_other', `it is ${scope.kind}${own && `:${own}`}, and not ${expect}`);
   if (!hasRecords(scope)) return [`it is ${expect}`];
-  const checkpoints = since.map((bytes) => parseCheckpoint(utf8.encode(keptText(bytes))));
-  const kept = checkpoints.find(({ origin }) => origin.endsWith('/epochs'))?.size;
-  const latest = kept ?? (kind === 'all' && from === undefined ? 0 : fromEpoch);
+  const sizes = allSince
+    .map((bytes) => parseCheckpoint(utf8.encode(keptText(bytes))))
+    .flatMap(({ origin, size }) => (origin.endsWith('/epochs') ? size : []));
+  const kept = sizes.length === 0 ? undefined : Math.min(...sizes);
+  const fromEpochMax = kept ?? (kind === 'all' && from === undefined ? 0 : fromEpoch);
   must(
-    fromEpoch <= latest,
+    fromEpoch <= fromEpochMax,
     'period_short',
-    `the records of epochs ${latest + 1} to ${fromEpoch} are missing`,
+    `the records of epochs ${fromEpochMax + 1} to ${fromEpoch} are missing`,
   );
   const { size } = epochs.checkpoint;
   must(
@@ -2722,22 +2769,31 @@ function checkExpected({ scope, fromEpoch, toEpoch }, epochs, { expect, since = 
   ];
 }
 
-/** Checks that all units were sealed no earlier than the moment `asked`. */
-function checkFresh(logs, { first: time }) {
-  for (const { range, folder } of logs) {
+/** How far a seal's time may be ahead of the clock of a witness, or of this machine. */
+const CLOCK_SKEW_NS = 600_000_000_000n;
+
+/**
+ * Checks that all units were sealed no earlier than the moment `asked`. The bank chooses a seal's time,
+ * so it must also be in the past, and before the last cosignature of a witness.
+ */
+function checkFresh(logs, { first: asked }) {
+  for (const { range, folder, sightings } of logs) {
     must(range !== null, 'scope_other', 'it has no seal, and so no time');
+    const { timestamp } = range.sealTo;
+    const seen = [BigInt(Date.now()) * 1_000_000n, sightings.at(-1)?.time ?? timestamp];
+    must(timestamp >= asked, 'stale', `${folder} at ${timeText(timestamp)}`);
     must(
-      range.sealTo.timestamp >= time,
-      'stale',
-      `${folder} at ${timeText(range.sealTo.timestamp)}`,
+      seen.every((time) => timestamp <= time + CLOCK_SKEW_NS),
+      'postdated',
+      `${folder} at ${timeText(timestamp)}`,
     );
   }
-  return [`all units were sealed after ${timeText(time)}`];
+  return [`all units were sealed after ${timeText(asked)}`];
 }
 
 // --- business days and periods. The bank's own records are transfers of 0 on its own accounts. ---
 
-/** The codes of the bank's transfers, and the ends of its accounts' ids, that matter here. */
+/** The codes of the bank's transfers, and the low 16 bits of its accounts' ids, that matter here. */
 const BANK = {
   accrual: 8,
   dayClosed: 9004,
@@ -2755,12 +2811,12 @@ const isOwnAccount = (bytes, at) =>
 /** Whether the transfer has an id that the bank derives for this business day. */
 const isOfDay = (entry, day) => big(entry, AT.id, 4) >> 80n === BigInt(day * DAY_MS);
 
-/** Whether the entry is a transfer of 0 from the institution's own account with this end. */
-function isRecordOn(entry, end) {
+/** Whether the entry is a transfer of 0 from the institution's own account whose id has these low 16 bits. */
+function isRecordOn(entry, idSuffix) {
   const debit = AT.id + 16;
   return (
     entry[AT.kind] === KIND.transfer &&
-    u16(entry, debit) === end &&
+    u16(entry, debit) === idSuffix &&
     isOwnAccount(entry, debit) &&
     big(entry, AT.amount, 4) === 0n
   );
@@ -2775,7 +2831,7 @@ class BusinessDays {
   /** By ledger: the timestamp of the next member of the bank's chain of records, while one is open. */
   #nextMember = new Map();
 
-  /** Takes any entry, in the order of its log. Other programs' look-alikes are ignored. */
+  /** Takes any entry, in the order of its log. It accepts only chains that begin with a day's close of the derived id. */
   add(entry) {
     if (!isRecordOn(entry, BANK.controlAccount)) return;
     const [ledger, code, number] = [
@@ -2847,27 +2903,40 @@ class Period {
   #bound({ unit, folder, range }, ledger, isInstitution) {
     const { from, to } = this;
     const { sealFrom, sealTo } = range;
-    const endOf = (day, needsWarning) => {
-      const cutOff = this.days.endOf(ledger, unit, day);
-      const text = `these records lack the close of ${dayText(day)}, so that day ends at midnight in UTC`;
-      const isTold = this.claims.warnings.some(
-        (one) => one.subject === `ledger ${ledger}` && one.text === text,
+    const warnOnce = (code, text) => {
+      const subject = `ledger ${ledger}`;
+      const isWarned = this.claims.warnings.some(
+        (one) => one.subject === subject && one.text === text,
       );
-      if (cutOff === undefined && needsWarning && !isTold)
-        this.claims.warn(`ledger ${ledger}`, 'day_in_utc', text);
-      return cutOff ?? startOfDay(day + 1) - 1n;
+      if (!isWarned) this.claims.warn(subject, code, text);
+    };
+    const endOf = (day, needsClose) => {
+      const [cutOff, midnight] = [this.days.endOf(ledger, unit, day), startOfDay(day + 1) - 1n];
+      if (cutOff === undefined && needsClose)
+        warnOnce(
+          'day_in_utc',
+          `these records lack the close of ${dayText(day)}, so that day ends at midnight in UTC`,
+        );
+      // Time zones reach from 14 hours ahead of UTC to 12 hours behind it.
+      if (cutOff < midnight - 14n * HOUR_NS || cutOff > midnight + 12n * HOUR_NS)
+        warnOnce(
+          'cut_off_unusual',
+          `${dayText(day)} is cut off at ${timeText(cutOff).slice(0, 16)}Z, which is its midnight in no time zone`,
+        );
+      return cutOff ?? midnight;
     };
     let [after, until] = [sealFrom?.lastRow ?? -1n, sealTo.timestamp];
     // An institution has closed no day before its first.
-    const mayBeFirst = sealFrom === null && this.days.dayOf(ledger, unit, 0n) >= from?.day;
+    const startsAtFirstBusinessDay =
+      sealFrom === null && this.days.dayOf(ledger, unit, 0n) >= from?.day;
     if (from !== undefined)
       after =
         from.day === undefined
           ? from.first - 1n
-          : endOf(from.day - 1, isInstitution && !mayBeFirst);
+          : endOf(from.day - 1, isInstitution && !startsAtFirstBusinessDay);
     if (to !== undefined) until = to.day === undefined ? to.last : endOf(to.day, isInstitution);
     const where = `ledger ${ledger} in ${folder}, ${periodText(range)}`;
-    if (after > until) after = until;
+    must(after <= until, 'period_short', where);
     must(after >= (sealFrom?.lastRow ?? after) && until <= sealTo.timestamp, 'period_short', where);
     this.bounds.set(`${ledger}/${unit}`, { after, until });
   }
@@ -2948,12 +3017,17 @@ async function sumsByAccount(logs, period) {
 async function checkPeriod(claims, logs, info, options) {
   must(hasRecords(info.scope), 'scope_other', 'it has no records for --from, --to or --csv');
   const period = await Period.of(claims, logs, info, options);
-  const ends = Array.from(period.bounds.values(), ({ until }) => until).sort((a, b) =>
-    Number(a - b),
-  );
-  const times = [...new Set([ends[0], ends.at(-1)].map(timeText))].join(' to ');
+  const [start, times] = ['after', 'until'].map((end) => {
+    const all = Array.from(period.bounds.values(), (bounds) => bounds[end]).sort((a, b) =>
+      Number(a - b),
+    );
+    return [...new Set([all[0], all.at(-1)].map(timeText))].join(' to ');
+  });
   if (info.scope.kind !== 'account')
-    return [`the records cover your period, which is cut off at ${times}`, period];
+    return [
+      `the records cover your period, which is cut off ${options.from === undefined ? '' : `at ${start} and `}at ${times}`,
+      period,
+    ];
   const [{ id, ledger, ...sums }] = (await sumsByAccount(logs, period)).values();
   const posted = `debits ${sums.debitsBefore + sums.debits}, credits ${sums.creditsBefore + sums.credits}`;
   return [
@@ -3041,7 +3115,7 @@ function textCell(text) {
 const idCell = (id) => (id < 10n ** 15n ? `${id}` : `0x${id.toString(16)}`);
 
 const UNVERIFIED =
-  "Columns whose names end in _unverified are the bank's word, and so is the place of the decimal point in amounts. All else is bound by the checkpoint.";
+  "Columns whose names end in _unverified are the bank's word, and so is the place of the decimal point in amounts. All else is as the checkpoint binds it, including the times and cut-offs that the bank has logged.";
 
 /** Lays out what a verified bundle proves as tables. A row is an object whose keys name the columns. */
 class WorkingPapers {
@@ -3071,7 +3145,9 @@ class WorkingPapers {
     if (scope.kind !== 'account')
       yield ['trial-balance', this.#trialBalance(sumsByCode(accounts.values()))];
     yield ['accounts', this.#accounts(accounts.values())];
-    yield ['transfers', this.#transfers()];
+    yield ['transfers', this.#transfers((posting) => period.includes(posting))];
+    if (period.to?.day !== undefined)
+      yield ['accruals', this.#transfers((posting) => period.isLateAccrual(posting))];
   }
 
   *#about() {
@@ -3116,19 +3192,20 @@ class WorkingPapers {
   }
 
   /** Lists a transfer between units once, by its debit side, unless the period has only its other side. */
-  async *#transfers() {
-    const { logs, period, scope } = this;
-    const unmatched = await UnmatchedLegs.of(logs, (posting) => period.includes(posting));
+  async *#transfers(isWanted) {
+    const { logs, scope } = this;
+    const isStatement = scope.kind === 'account';
+    const unmatched = await UnmatchedLegs.of(isStatement ? [] : logs, isWanted);
     for await (const postings of postingsByTime(logs))
       for (const posting of postings) {
         const { entry } = posting;
         const leg = entry[AT.leg];
-        if (entry[AT.kind] !== KIND.transfer || leg > FAR || !period.includes(posting)) continue;
-        const isAlone = leg !== BOTH && unmatched.has(posting);
+        if (entry[AT.kind] !== KIND.transfer || leg > FAR || !isWanted(posting)) continue;
+        const isAlone = leg !== BOTH && (isStatement || unmatched.lacksLeg(posting));
         if ((leg === FAR && !isAlone) || (isControlRecord(entry) && !this.withControlRecords))
           continue;
         const sides = isAlone ? ['debit', 'credit'][leg - HOME] : 'both';
-        yield this.#transferCells(posting, scope.kind === 'account' ? '' : sides);
+        yield this.#transferCells(posting, isStatement ? '' : sides);
       }
   }
 
@@ -3147,7 +3224,7 @@ class WorkingPapers {
     return {
       id: idCell(big(entry, AT.id, 4)),
       kind: ['pending', 'post', 'void'].find((name) => (flags & FLAG[name]) !== 0) ?? 'transfer',
-      booked: timeText(time),
+      booked: timeText(big(entry, AT.time, 2)),
       business_day: day === undefined ? '' : dayText(day),
       ...this.#ledgerCells(ledger),
       amount: this.#amount(ledger, amount),
@@ -3369,18 +3446,25 @@ export async function verifyBundle(bundle, options = {}) {
   for (const unit of info.notes ?? [])
     noteLogs.set(unit, await openLog(`notes-${unit}`, `unit-${unit}`));
   /** Checks a claim that rests on all earlier ones. */
-  const then = (...claim) => (end().verdict === 'FAILED' ? undefined : claims.check(...claim));
+  const checkUnlessFailed = (...claim) =>
+    end().verdict === 'FAILED' ? undefined : claims.check(...claim);
   const notes =
-    info.notes && (await then('all units', 'notes', () => checkNotes(logs, noteLogs, info)));
+    info.notes &&
+    (await checkUnlessFailed('all units', 'notes', () => checkNotes(logs, noteLogs, info)));
   const { expect, asked, from, to, papers } = options;
   if (expect !== undefined)
-    await then('bundle', 'expected', () => checkExpected(info, logs.get('epochs'), options));
-  if (asked !== undefined) await then('bundle', 'fresh', () => checkFresh(units, asked));
+    await checkUnlessFailed('bundle', 'expected', () =>
+      checkExpected(info, logs.get('epochs'), options),
+    );
+  if (asked !== undefined)
+    await checkUnlessFailed('bundle', 'fresh', () => checkFresh(units, asked));
   const needsPeriod =
     (from ?? to) !== undefined || (papers !== undefined && kind !== 'trial-balance');
   const period =
     needsPeriod &&
-    (await then('all units', 'period', () => checkPeriod(claims, units, info, options)));
+    (await checkUnlessFailed('all units', 'period', () =>
+      checkPeriod(claims, units, info, options),
+    ));
   if (end().verdict !== 'FAILED')
     await claims.check('bundle', 'contents', async () => {
       await checkUsed(files, used, logs);
@@ -3443,6 +3527,7 @@ export async function verifyDropped(bundle, lost, options) {
   const now = await verifyBundle(bundle, {
     ...options,
     since: since.filter((one) => !isFormer(one)),
+    allSince: since,
   });
   const former = await verifyBundle(lost, {
     policy: formerPolicy,
@@ -3600,7 +3685,7 @@ async function readSince(file, { policy, formerPolicy }) {
 /** The most rows in one CSV file. A spreadsheet takes 1,048,576. */
 const CSV_ROWS_MAX = 1_000_000;
 
-/** Writes tables as CSV files (RFC 4180) into a new folder, which appears only once it is complete. */
+/** Writes tables as CSV files (RFC 4180) into a new folder, which appears only once it is complete. An empty table gets no file. */
 async function writeTables(folder, tables) {
   const fs = await import('node:fs/promises');
   const draft = await fs.mkdtemp(`${folder}.partial-`);
@@ -3608,7 +3693,7 @@ async function writeTables(folder, tables) {
     for await (const [name, rows] of tables) {
       let [count, path, text] = [0, `${draft}/${name}.csv`, ''];
       for await (const row of rows) {
-        if (count % CSV_ROWS_MAX === 0 || text.length > 2 ** 20) {
+        if ((count > 0 && count % CSV_ROWS_MAX === 0) || text.length > 2 ** 20) {
           await fs.appendFile(path, text);
           text = '';
         }
@@ -3620,7 +3705,7 @@ async function writeTables(folder, tables) {
         text += `${Object.values(row).join()}\r\n`;
         count += 1;
       }
-      await fs.appendFile(path, text);
+      if (count > 0) await fs.appendFile(path, text);
     }
     await fs.rename(draft, folder);
   } finally {
@@ -3691,7 +3776,9 @@ async function readOptions(args) {
       continue;
     }
     if (!Object.hasOwn(OPTIONS, flag)) {
-      const all = Object.entries(OPTIONS).map(([name, [what = '']]) => `${name} ${what}`.trim());
+      const all = Object.entries(OPTIONS).map(([name, [what = '']]) =>
+        [name, what].join(' ').trim(),
+      );
       throw new Error(`${flag} is not an option; the options are ${all.join(', ')}`);
     }
     const [what, parse] = OPTIONS[flag];
@@ -3702,11 +3789,11 @@ async function readOptions(args) {
     const name = flag.slice(2).replace(/-(.)/, (_, letter) => letter.toUpperCase());
     options[name] = Array.isArray(options[name]) ? [...options[name], value] : value;
   }
-  return [options, files];
+  return { options, files };
 }
 
 async function parseArguments(args) {
-  const [options, outside] = await readOptions(args);
+  const { options, files: outside } = await readOptions(args);
   const { folder = '.', policy, dropped, csv, labels, controlRecords, from, to } = options;
   const misuse = [
     [

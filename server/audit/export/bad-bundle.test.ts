@@ -57,7 +57,7 @@ const BAD: Readonly<Record<string, readonly [Files, ...string[]]>> = {
       withFile(files, 'unit-1/records.bin', (bytes) => swappedRecords(bytes)),
       logs,
     ),
-    'log_root',
+    'backdated',
   ],
   'of another cluster': [filesOf(others, { from: { epoch: 1 } }), 'manifest_signature'],
   "signed by another cluster's key": [signedAgain(files, others), 'manifest_signature'],

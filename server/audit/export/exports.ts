@@ -85,7 +85,7 @@ export class AuditExports {
    */
   export(request: BundleRequest): ExportChunks {
     this.#options.assertEpochs();
-    const hasOlderReplicas = !this.#options.core.version.supports(RuleVersion.fullerExports);
+    const hasOlderReplicas = !this.#options.core.version.supports(RuleVersion.frontiersAndOpenings);
     return this.#begin({ ...this.#own, request, sealed: this.#sealed, hasOlderReplicas });
   }
 

@@ -46,7 +46,7 @@ describe('a bundle with notes', () => {
     expect(text(exported({ kind: 'account', account: 9n }))).not.toContain('hotel');
     const plain = exported({ kind: 'all' }, { notes: false });
     expect(text(plain)).not.toMatch(/hotel|房租/);
-    expect(JSON.parse(plain.get('bundle.json')!.toString()).version).toBe(1);
+    expect(JSON.parse(plain.get('bundle.json')!.toString())).not.toHaveProperty('notes');
     expect(await claimOf(plain)).toBe('no notes');
   });
 

@@ -55,6 +55,7 @@ import { MadeUpNotes } from './made-up-notes.ts';
 export const CLUSTER = 'c0ffee';
 /** A flag for a transfer's `leg`: no hold preceded this side of a crossing. */
 export const NO_HOLD = 1 << 8;
+const DAY_NS = 86_400_000_000_000n;
 /** SQLite's file name for an in-memory database. */
 const IN_MEMORY = ':memory:';
 const { body } = AuditRecordWord;
@@ -188,17 +189,20 @@ export class MadeUpUnit implements UnitBooks {
     this.#add(RECORD_KIND.keys)[body] = 1;
   }
 
+  /** Moves the clock, also backwards. */
   passDays(days: number): void {
-    this.#clock += BigInt(days) * 86_400_000_000_000n;
+    this.#clock += BigInt(days) * DAY_NS;
   }
 
-  /** Adds an epoch seal. `opened` and `decided` are the rows of unfinished cross-unit transfers. */
+  /** Adds an epoch seal. `opened` and `decided` are the rows of unfinished cross-unit transfers. Its time is `daysAhead` of the last row's. */
   seal(
     epoch: number,
     opened: readonly Uint32Array[] = [],
     decided: readonly Uint32Array[] = [],
+    { daysAhead = 0 } = {},
   ): void {
     this.#clock += 1n;
+    const time = this.#clock + BigInt(daysAhead) * DAY_NS;
     const groups = [...this.#groups.values()].sort(
       (a, b) => a.ledger - b.ledger || a.codeAndUnit - b.codeAndUnit,
     );
@@ -220,7 +224,7 @@ export class MadeUpUnit implements UnitBooks {
     const content = new Uint32Array(length);
     content[SealWord.epoch] = epoch;
     content[SealWord.after] = this.#epoch;
-    writeU64(content, SealWord.timestamp, this.#clock);
+    writeU64(content, SealWord.timestamp, time);
     content[SealWord.totalCount] = totals.length;
     content[SealWord.openCount] = opened.length;
     content[SealWord.decisionCount] = decided.length;
@@ -229,7 +233,7 @@ export class MadeUpUnit implements UnitBooks {
     const record = this.#add(RECORD_KIND.seal);
     record[body + SealBodyWord.epoch] = epoch;
     record[body + SealBodyWord.after] = this.#epoch;
-    writeU64(record, body + SealBodyWord.timestamp, this.#clock);
+    writeU64(record, body + SealBodyWord.timestamp, time);
     record[body + SealBodyWord.accountCount] = this.#accounts;
     record[body + SealBodyWord.contentBytes] = content.byteLength;
     bytesOf(record).set(sha256(bytesOf(content)), (body + SealBodyWord.contentHash) * 4);

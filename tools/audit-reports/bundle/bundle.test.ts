@@ -34,7 +34,7 @@ async function messageOf(read: () => unknown): Promise<string> {
 
 describe('a folder that is not a bundle for reports', () => {
   it.each([
-    ['a later version', { version: 5 }, 'version'],
+    ['a later version', { version: 6 }, 'version'],
     ['a proof of one balance', { scope: { kind: 'balance' } }, 'has no entries'],
     ['a cluster over two lines', { cluster: 'a\n2026-01-01' }, 'cluster'],
     [
