@@ -116,8 +116,9 @@ test("the demo bank's working papers tie to its balance sheet to the cent", {
 test("a customer's balance is that of the moment, and not of the next seal", async () => {
   const { run, table } = await startAudit();
   for (const id of [1, 2]) await run(`account create ${id} --ledger EUR --code ${id}010`);
+  await run('transfer 1 2 60.00 --ledger EUR');
   await run('trial-balance');
-  await run('transfer 1 2 100.00 --ledger EUR');
+  await run('transfer 1 2 40.00 --ledger EUR');
   const moment = new Date().toISOString();
   await sleep(5);
   await run('transfer 1 2 3600.00 --ledger EUR');
