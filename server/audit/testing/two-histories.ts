@@ -47,7 +47,7 @@ export class History {
   readonly #archived: ExportedLogs;
   readonly #bundles = new Map<string, Files | null>();
 
-  /** Unit 2 books `others`, which may be the payments of another history. */
+  /** Builds the logs of `payments`. Unit 2 books `others` instead, which may be another history's. */
   constructor(payments: readonly Payment[], rotation = 0, horizon = 1, others = payments) {
     this.logs = madeUpLogs(booksOf([payments, others], rotation), EPOCHS, { secret: SECRET });
     const all = filesOf(this.logs, {});
