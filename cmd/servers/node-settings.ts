@@ -21,7 +21,14 @@ const V8_FLAGS_OF_NODE_26 = [
   // Otherwise thousands of lukewarm functions keep the optimizing compiler busy for minutes.
   '--invocation-count-for-turbofan=20000',
 ];
-const MALLOC = ['hugetlb=1', `mmap_threshold=${32 << 20}`, `trim_threshold=${128 << 20}`];
+const MALLOC = [
+  'hugetlb=1',
+  `mmap_threshold=${32 << 20}`,
+  `trim_threshold=${128 << 20}`,
+  // More arenas than a server has threads, so that a new thread takes over the arena of one that has
+  // ended. With glibc's 8 for each core, each export's thread would leave its memory in another one.
+  'arena_max=64',
+];
 
 /**
  * Matches Node's heap size flags. If one is set, by the operator or by an earlier re-execution, the
