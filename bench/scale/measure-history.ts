@@ -17,6 +17,7 @@ import { panelsChart, type Sample } from './panels.ts';
 
 const [folder = '', accounts = '', transfers = '', chart = ''] = process.argv.slice(2);
 const STEPS = 10;
+const SEAL_MS_MAX = 600_000;
 const LATENCY_LOAD = { perSecond: 1_000, seconds: 10 };
 const HISTORY = 'million transfers';
 const [RATE, P99, MEMORY, START] = [
@@ -38,10 +39,10 @@ for (const hasRandomIds of [false, true]) {
       spareLayoutOf(DEFAULT_UNITS, Number(accounts)),
     );
     await openBooks(sessionOf(clients), payments);
+    const views = new ServerViews(cluster);
     while (samples.length < STEPS) {
-      samples.push(
-        await measureStep(cluster, { clients, payments, batch: BATCH_MAX, hasRandomIds }),
-      );
+      const load = { clients, payments, batch: BATCH_MAX, hasRandomIds };
+      samples.push(await measureStep(cluster, views, load));
       console.log(name, JSON.stringify(samples.at(-1)));
       writeFileSync(chart, panelsChart(series, HISTORY, [RATE, P99, MEMORY, START]));
     }
@@ -49,16 +50,18 @@ for (const hasRandomIds of [false, true]) {
 }
 
 /**
- * Restarts the server, and books one step of the history. The first half has a rate of its own, because
- * the server then fills its filter of ids and warms up.
+ * Takes a seal, restarts the server, and books one step of the history. Without the seal, the audit log
+ * would replay the whole history at each start. The first half has a rate of its own, because the
+ * server then loads its audit log, fills its filter of ids and warms up.
  */
-async function measureStep(cluster: LocalCluster, load: Load): Promise<Sample> {
-  const [server, views] = [cluster.server(1), new ServerViews(cluster)];
+async function measureStep(cluster: LocalCluster, views: ServerViews, load: Load): Promise<Sample> {
+  const server = cluster.server(1);
   const half = Number(transfers) / STEPS / 2;
   const settledRate = async (): Promise<number> => {
     const { ms } = await timed(() => loadCount(load, half).then(() => awaitIdle(cluster, views)));
     return round(half / ms);
   };
+  const seal = await timed(() => cluster.seal(SEAL_MS_MAX));
   await server.end();
   const start = await timed(() => cluster.restart(server.id));
   const rateAfterStart = await settledRate();
@@ -78,5 +81,6 @@ async function measureStep(cluster: LocalCluster, load: Load): Promise<Sample> {
     [P99]: latencyOf(tookMs).p99,
     [MEMORY]: Math.round(residentMib(server.pid!)),
     [START]: round(start.seconds),
+    'seal, s': round(seal.seconds),
   };
 }
