@@ -71,9 +71,9 @@ it('says what the units allow, and advises even ones for more accounts than a ma
   expect(said()).toContain('1 busy unit and 3 spare ones: can use up to 4 servers in each zone');
   expect(said()).toContain('needs 5 GiB of memory.\n');
   await init('large', `${inZones('a')} --accounts 150000000`);
-  expect(said()).toMatch(/needs 216 GiB of memory.* --units 8 or more/);
+  expect(said()).toMatch(/needs 216 GiB of memory.* --units 11 --spare-units 3, .* 8 servers/);
   await init('enough', `${inZones('a')} --accounts 150000000 --units 8`);
-  expect(said()).toContain('needs 30 GiB of memory.\n');
+  expect(said()).toContain('needs 164 GiB of memory. To divide that, plan for 8 servers');
 });
 
 it('draws an id and a private secret for each cluster, and never writes over them', async () => {

@@ -127,7 +127,9 @@ function init(folder: string, flags: Flags): void {
   const clientFile = join(folder, CLIENT_FILE);
   const survives = survivalText({ zones: configs[0]!.zones!, servers });
   const counts = { units: configs[0]!.units!, spareUnits: configs[0]!.spareUnits ?? 0 };
-  const capacity = capacityText(counts, flags.accounts);
+  const zoneSizes = Map.groupBy(servers, ({ zone }) => zone).values();
+  const serversPerZone = Math.min(...zoneSizes.map(({ length }) => length));
+  const capacity = capacityText(counts, serversPerZone, flags.accounts);
   if (flags.json) {
     console.log(
       toJson({ clusterId, servers, clientFile, certsFolder, survives, ...counts, capacity }),

@@ -114,7 +114,7 @@ async function askServers(ask: Ask, checkCluster: InitPrompts['checkCluster']): 
 
 function askForUnits(ask: Ask, output: Writable): Promise<UnitFlags> {
   output.write(UNITS_ADVICE);
-  return ask('Even units (Enter for the default)', (answer) =>
+  return ask('Number of even units (Enter for busy and spare ones)', (answer) =>
     answer === '' ? {} : { units: `${parseWhole('the number of units', answer, UNITS_MAX, 1)}` },
   );
 }

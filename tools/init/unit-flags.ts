@@ -33,7 +33,7 @@ export function parseUnits(flags: UnitFlags, evenUnits = EVEN_UNITS.units): Unit
 
 /**
  * Returns the default layout for servers in these zones: one busy unit for each server of a zone,
- * plus the spare ones. A second busy unit pays only if it can have `replicas` servers of its own.
+ * plus the spare ones. Each busy unit needs its own server in every zone, and at least `replicas` in all.
  */
 export function defaultUnits(serverZones: readonly string[], replicas: number): UnitCounts {
   const serversPerUnit = Math.max(new Set(serverZones).size, replicas);

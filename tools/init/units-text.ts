@@ -1,13 +1,13 @@
 import { memoryFor } from '../../server/core/server/memory.ts';
 import type { UnitCounts } from '../../server/core/topology.ts';
-import { UNITS_MAX } from './unit-flags.ts';
+import { UNITS_MAX, unitFlagsText } from './unit-flags.ts';
 
 const GIB = 2 ** 30;
 /**
- * Number of accounts that one unit should not exceed. A server then uses about 15 GiB, and its
- * machine needs twice that.
+ * Number of accounts that one server should not exceed. It then uses about 15 GiB, and its machine
+ * needs twice that.
  */
-const UNIT_ACCOUNTS_MAX = 20_000_000;
+const SERVER_ACCOUNTS_MAX = 20_000_000;
 
 /** Describes a cluster's units, such as `1 busy unit and 3 spare ones`. */
 export function unitCountsText({ units, spareUnits = 0 }: UnitCounts): string {
@@ -24,17 +24,26 @@ export function growthText(counts: UnitCounts): string {
 }
 
 /**
- * Says whether the expected number of `accounts` suits the busy units, and otherwise advises more
- * even ones. Without that number, it says how many accounts they suit.
+ * Says how much memory each server needs for the expected number of `accounts`, and advises more
+ * servers and busy units if that is too much for one machine. Without that number, it says how many
+ * accounts the busy units suit. `serversPerZone` is that of the smallest zone.
  */
-export function capacityText({ units, spareUnits = 0 }: UnitCounts, accounts?: number): string {
+export function capacityText(
+  { units, spareUnits = 0 }: UnitCounts,
+  serversPerZone: number,
+  accounts?: number,
+): string {
   const busyUnits = units - spareUnits;
   const count = (value: number): string => value.toLocaleString('en-US');
   if (accounts === undefined)
-    return `The units never change. For more than ${count(busyUnits * UNIT_ACCOUNTS_MAX)} accounts, run init again with --accounts N for advice.`;
-  const unitGib = Math.ceil((2 * memoryFor(accounts / busyUnits)) / GIB);
-  const needs = `With ${count(accounts)} accounts, a machine that holds one busy unit needs ${unitGib} GiB of memory.`;
-  const advised = Math.min(UNITS_MAX, Math.ceil(accounts / UNIT_ACCOUNTS_MAX));
-  if (advised <= busyUnits) return needs;
-  return `${needs} A unit is never split, so run init again with --units ${advised} or more, which up to ${advised} servers in each zone can share.`;
+    return `The units never change. For more than ${count(busyUnits * SERVER_ACCOUNTS_MAX)} accounts, run init again with --accounts N for advice.`;
+  const unitsPerServer = Math.ceil(busyUnits / serversPerZone);
+  const gib = Math.ceil((2 * memoryFor(accounts / busyUnits, unitsPerServer)) / GIB);
+  const needs = `With ${count(accounts)} accounts, the fullest machine needs ${gib} GiB of memory.`;
+  const advised = Math.min(UNITS_MAX - spareUnits, Math.ceil(accounts / SERVER_ACCOUNTS_MAX));
+  if (advised <= Math.min(busyUnits, serversPerZone)) return needs;
+  const servers = `${advised} servers in each zone`;
+  if (advised <= busyUnits) return `${needs} To divide that, plan for ${servers}.`;
+  const flags = unitFlagsText({ units: advised + spareUnits, spareUnits });
+  return `${needs} A unit is never split, so run init again with ${flags}, and plan for ${servers}.`;
 }

@@ -7,7 +7,8 @@ import type { Machine } from '../../../ledger/machine/machine.ts';
 export const ACCOUNT_BYTES = 550;
 /**
  * Extra RAM per account while a replica archives old transfers. To summarize them, it temporarily
- * holds a second copy of its audit log's state.
+ * holds a second copy of its audit log's state. A repair needs about as much, because it loads the
+ * new state machine before the old one is freed.
  */
 const SECOND_LOG_BYTES = 209;
 /**
@@ -36,9 +37,9 @@ export function accountsMaxOf(memoryBytes: number): number {
   return Math.floor((memoryBytes * USABLE_SHARE - baseBytes) / ACCOUNT_BYTES);
 }
 
-/** Returns the memory, in bytes, that a server uses for one unit with this many accounts. */
-export function memoryFor(accounts: number): number {
-  return BASE_BYTES + accounts * (ACCOUNT_BYTES + SECOND_LOG_BYTES);
+/** Returns the memory, in bytes, that a server uses for `units` units of this many accounts each. */
+export function memoryFor(accounts: number, units: number): number {
+  return BASE_BYTES + accounts * (units * ACCOUNT_BYTES + SECOND_LOG_BYTES);
 }
 
 /**
