@@ -25,7 +25,11 @@ const wordsOf = (ids: readonly bigint[]): Uint32Array =>
 class Unit {
   readonly #books: bigint[] = [];
   #leftCount = 0;
-  #left = new EvictedIds(1, { bytesMax: () => 1_024, windowIds: 256 });
+  #left: EvictedIds;
+
+  constructor(bytesMax = () => 1_024) {
+    this.#left = new EvictedIds(1, { bytesMax, windowIds: 256 });
+  }
 
   /** Gives whether the id had to be looked up. */
   book(id: bigint): boolean {
@@ -120,4 +124,15 @@ it('changes no answer while the ids of an entry are checked', () => {
   expect(left.mayContain(wordsOf([150n]), 0)).toBe(false);
   ask(2n ** 90n);
   expect([left.isFilling, left.mayContain(wordsOf([150n]), 0)]).toEqual([true, false]);
+});
+
+it('builds the filter again once there is memory, if there was none for its first ids', () => {
+  let bytesMax = 0;
+  const unit = new Unit(() => bytesMax);
+  for (let n = 0; n < 500; n++) unit.book(uuid(n));
+  bytesMax = 2 ** 20;
+  let lookUps = 0;
+  for (let n = 500; n < 7_000; n++) if (unit.book(uuid(n)) && n >= 6_500) lookUps += 1;
+  expect(lookUps).toBeLessThan(20);
+  expect(unit.missed()).toEqual([]);
 });

@@ -233,7 +233,7 @@ export class EvictedIds {
     if (range !== null) {
       const [had, hadTo] = [toBigInt(range.from, 0), toBigInt(range.to, 0)];
       const isMuchWider = hadTo - had > HEADROOM * (to - from);
-      const isSpent = range.filter.isOverfull && isMuchWider;
+      const isSpent = range.filter.needsRebuild || (range.filter.isOverfull && isMuchWider);
       if (had <= least && greatest <= hadTo && !isSpent) return;
     }
     const filter = new IdFilter(this.#hashSeed, this.#options.bytesMax);

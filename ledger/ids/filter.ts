@@ -41,7 +41,7 @@ export class IdFilter {
   readonly #bytesMax: () => number;
   /** The Bloom filter's layers, oldest first. New ids go into the last. */
   readonly #layers: Uint32Array[] = [];
-  /** Number of ids that the last layer can still take before a new layer is needed. */
+  /** Number of ids that the last layer can still take before the filter tries to grow. */
   #free = 0;
   #bytes = 0;
   #isOverfull = false;
@@ -65,6 +65,11 @@ export class IdFilter {
    */
   get isOverfull(): boolean {
     return this.#isOverfull;
+  }
+
+  /** Whether the filter missed ids for lack of memory, although there is some now. */
+  get needsRebuild(): boolean {
+    return this.#blind && this.#bytes > 0;
   }
 
   add(words: Uint32Array, at: number): void {
@@ -101,7 +106,7 @@ export class IdFilter {
     const blocks = Math.floor(
       Math.min(lastBytes * GROWTH || FIRST_LAYER_BYTES, allowed) / BLOCK_BYTES,
     );
-    // The last layer takes all further ids, so it must be the largest.
+    // A smaller layer would overfill sooner than the last one, so keep that instead.
     this.#isOverfull = blocks * BLOCK_BYTES < Math.max(lastBytes, BLOCK_BYTES);
     this.#free = this.#isOverfull ? RETRY_IDS : blocks * IDS_PER_BLOCK;
     if (this.#isOverfull) return;

@@ -25,9 +25,16 @@ export function freeFilterBytes(replicas: Replicas, limits: Limits): number {
   return replicas.reduce((free, { machine }) => free - machine.idFilterBytes, budget);
 }
 
-/** Drops the largest filter if accounts need its memory. Its replica then builds a smaller one. */
-export function reclaimFilterMemory(replicas: Replicas, limits: Limits): void {
-  if (freeFilterBytes(replicas, limits) >= 0) return;
-  const machines = replicas.map(({ machine }) => machine);
-  machines.sort((a, b) => b.idFilterBytes - a.idFilterBytes)[0]!.dropIdFilter();
+/**
+ * Drops the largest filter if accounts need its memory, and returns its replica, which then builds a
+ * smaller one.
+ */
+export function reclaimFilterMemory<Replica extends Replicas[number]>(
+  replicas: readonly Replica[],
+  limits: Limits,
+): Replica | undefined {
+  if (freeFilterBytes(replicas, limits) >= 0) return undefined;
+  const largest = replicas.toSorted((a, b) => b.machine.idFilterBytes - a.machine.idFilterBytes)[0];
+  largest!.machine.dropIdFilter();
+  return largest;
 }
