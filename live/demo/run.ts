@@ -1,5 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { EvenkeelClient } from '../../client/index.ts';
+import { EVEN_UNITS } from '../../tools/init/unit-flags.ts';
+import { readCluster } from '../../tools/local/cluster-folder.ts';
 import type { BookRow } from '../../tools/migrate/book/book.ts';
 import { compareBalances } from '../../tools/migrate/replay/balances.ts';
 import { bookThrough, openAccounts } from '../../tools/migrate/replay/open.ts';
@@ -64,7 +66,6 @@ export interface DemoOutcome {
   readonly debitsEqualCredits: boolean;
 }
 
-const UNITS = 4;
 /**
  * Id of the server whose web console the demo links to. It is in the remote zone, which leads
  * nothing and is never killed, so the console is always available.
@@ -86,7 +87,8 @@ const clock: PacerClock = { nowMs: () => performance.now(), sleep: (ms) => sleep
 export function runDemo(options: DemoOptions): Promise<DemoOutcome> {
   const { rows, dataDir, command, progress, signal } = options;
   progress.step(`starting three zones in ${dataDir}`);
-  const servers = { dataDir, units: UNITS, zones: 3, command } as const;
+  const { units, spareUnits = 0 } = readCluster(dataDir) ?? EVEN_UNITS;
+  const servers = { dataDir, units, spareUnits, zones: 3, command } as const;
   const onWait = (text: string) => progress.update(text);
   return withCluster({ ...servers, consoles: true, onWait, signal }, async (cluster) => {
     await cluster.start();
