@@ -186,9 +186,9 @@ export const RuleVersion = {
   largeHandshakes: 27,
   /**
    * From this version, an audit export may ask a replica for a log's frontier, and for the content of
-   * the period's first seal. No ledger rule changes.
+   * the seal before the period. No ledger rule changes.
    */
-  frontiersAndOpenings: 27,
+  exportsFrontierAndOpening: 27,
   /** The newest version that this release can apply. */
   last: 27,
 } as const;

@@ -26,6 +26,7 @@ export function register(audit: Command): void {
       '--expect <scope>',
       "what the bundle must be, such as 'all' or 'ledger:978', without a gap after --since",
     )
+    .option('--trust-opening', 'with --expect: accept such a gap, because its records are archived')
     .option('--asked <time>', 'when you asked for the bundle; an older one fails')
     .option('--from <day>', 'the first business day, or the time, that the records must cover')
     .option('--to <day>', 'the last business day, or the time, at which balances are wanted')

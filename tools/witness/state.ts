@@ -80,7 +80,7 @@ export const frontierKey = (origin: string, size: number): string => `${origin} 
  * The interval between the rounds that are added to the history: this fraction of the history's age, up to
  * an hour.
  */
-const HISTORY_INTERVAL = { msMax: 3_600_000, ofAge: 1 / 100 };
+const HISTORY_INTERVAL = { msMax: 3_600_000, fractionOfHistoryAge: 1 / 100 };
 
 /**
  * The file that records which checkpoints one witness has cosigned. The jobs for several witnesses
@@ -141,7 +141,10 @@ export class WitnessStateFile {
    */
   addToHistory(state: WitnessState, checkpoints: readonly string[], nowMs: number): void {
     const { first, last } = state.historyMs ?? { first: nowMs, last: 0 };
-    const intervalMs = Math.min(HISTORY_INTERVAL.msMax, (nowMs - first) * HISTORY_INTERVAL.ofAge);
+    const intervalMs = Math.min(
+      HISTORY_INTERVAL.msMax,
+      (nowMs - first) * HISTORY_INTERVAL.fractionOfHistoryAge,
+    );
     if (Math.abs(nowMs - last) < intervalMs) return;
     // The line break comes first, so that a line that a crash has torn spoils no other.
     appendFileSync(this.#historyFile, `\n${JSON.stringify(checkpoints)}`);

@@ -116,7 +116,7 @@ export async function makeBundle(
   flags: ExportFlags,
   period: Pick<BundleRequest, 'from' | 'to' | 'archived'>,
   scopeOf: (source: ExportSource) => BundleScope | Promise<BundleScope>,
-  moreJson: object = {},
+  extraJsonFields: object = {},
 ): Promise<void> {
   const source = sourceOf(flags);
   const since = flags.since.map((file) => readCheckpoint(file));
@@ -144,7 +144,7 @@ export async function makeBundle(
       progress.note(
         `the bundle begins at the horizon, after epoch ${fromEpoch}: earlier records are archived, and only the backup has them`,
       );
-    if (flags.json) console.log(toJson({ folder, files, bytes, fromEpoch, ...moreJson }));
+    if (flags.json) console.log(toJson({ folder, files, bytes, fromEpoch, ...extraJsonFields }));
     else console.log(`${folder}: ${files} files, ${bytes} bytes`);
   });
 }

@@ -49,6 +49,7 @@ export interface VerifyOptions {
   readonly acceptLost?: readonly string[];
   readonly retired?: readonly string[];
   readonly expect?: string;
+  readonly trustOpening?: boolean;
   readonly asked?: Moment;
   readonly from?: Moment;
   readonly to?: Moment;

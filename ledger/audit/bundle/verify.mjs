@@ -50,7 +50,7 @@ const REASONS = {
   log_shrank: 'the log was longer before',
   log_unknown: 'the policy has no key of this log',
   logs_unlisted:
-    "your list of witnesses has no 'log' line, so they may cosign these books under another name too",
+    "your list of witnesses has no 'log' line, so a witness may cosign these books under another name too",
   malformed: 'the data is not in any format that Evenkeel writes',
   manifest_form: 'the manifest has a malformed line',
   manifest_signature: 'the manifest must have one signature, by a key of the policy',
@@ -1101,8 +1101,8 @@ export function checkClearing(contents, slots) {
  */
 class UnmatchedLegs {
   /**
-   * By `#keyOf`: { transfer, from, to, pending, posted, legs }. The amounts are sent less arrived, and
-   * `legs` is the number of debit legs less that of credit legs.
+   * By `#keyOf`: { transfer, from, to, pending, posted, debitLessCreditLegs, time }. The amounts are
+   * sent less arrived, and `time` is that of the first posting.
    */
   byKey = new Map();
 
@@ -1117,20 +1117,33 @@ class UnmatchedLegs {
 
   /** Whether the posting's transfer has only its debit or its credit leg. */
   lacksLeg(posting) {
-    return Boolean(this.byKey.get(UnmatchedLegs.#keyOf(UnmatchedLegs.#changeOf(posting)))?.legs);
+    return Boolean(this.find(UnmatchedLegs.#changeOf(posting))?.debitLessCreditLegs);
+  }
+
+  /** Returns the sums of the transfer of an amount in transit, if its sides have not cancelled out. */
+  find(change) {
+    return this.byKey.get(UnmatchedLegs.#keyOf(change));
   }
 
   /** Adds (`sign` 1n) or subtracts (-1n) an amount in transit, as `inTransit` yields it. */
   add(change, sign) {
     const key = UnmatchedLegs.#keyOf(change);
-    const { transfer, from, to, legs = 0 } = change;
-    const sum = this.byKey.get(key) ?? { from, to, pending: 0n, posted: 0n, legs: 0 };
+    const { transfer, from, to, time, debitLessCreditLegs = 0 } = change;
+    const sum = this.byKey.get(key) ?? {
+      from,
+      to,
+      time,
+      pending: 0n,
+      posted: 0n,
+      debitLessCreditLegs: 0,
+    };
     sum.pending += sign * change.pending;
     sum.posted += sign * change.posted;
-    sum.legs += legs;
+    sum.debitLessCreditLegs += debitLessCreditLegs;
     // A copy, because a view would keep a whole chunk of the file in memory.
     sum.transfer ??= transfer.slice(0, 48);
-    if (sum.pending === 0n && sum.posted === 0n && sum.legs === 0) this.byKey.delete(key);
+    if (sum.pending === 0n && sum.posted === 0n && sum.debitLessCreditLegs === 0)
+      this.byKey.delete(key);
     else this.byKey.set(key, sum);
   }
 
@@ -1139,7 +1152,7 @@ class UnmatchedLegs {
     if (change.cleared !== '') this.add(change, change.cleared === 'credit' ? 1n : -1n);
   }
 
-  static #changeOf({ entry, unit }) {
+  static #changeOf({ entry, unit, time }) {
     const { cleared, pending, posted } = effectOf(entry);
     const [amount, other] = [big(entry, AT.amount, 4), u16(entry, AT.leg + 2)];
     const leg = entry[AT.kind] === KIND.transfer ? entry[AT.leg] : BOTH;
@@ -1151,7 +1164,8 @@ class UnmatchedLegs {
       to: cleared === 'credit' ? other : unit,
       pending: BigInt(pending) * amount,
       posted: BigInt(posted) * amount,
-      legs: Number(leg === HOME) - Number(leg === FAR),
+      debitLessCreditLegs: Number(leg === HOME) - Number(leg === FAR),
+      time,
     };
   }
 
@@ -1171,10 +1185,15 @@ function unexplained({ byKey }, opening, closing, slots) {
   for (const change of inTransit(closing, slots)) rest.add(change, -1n);
   const rows = [...opening, ...closing].flatMap(({ opened }) => opened);
   const listed = new Set(rows.map((row) => keyOf(row.subarray(16, 64))));
-  return [...rest.byKey.values()].filter(
+  const unlisted = [...rest.byKey.values()].filter(
     ({ transfer, pending, posted }) =>
       pending !== 0n || posted !== 0n || !listed.has(keyOf(transfer)),
   );
+  // Nothing is in transit once both legs are booked, so no open crossing excuses unequal amounts.
+  const unequal = [...byKey.values()].filter(
+    ({ debitLessCreditLegs, posted }) => debitLessCreditLegs === 0 && posted !== 0n,
+  );
+  return unlisted.length > 0 ? unlisted : unequal;
 }
 
 function unmatchedText({ transfer, from, to, pending, posted }) {
@@ -1497,13 +1516,20 @@ async function eachRecord(log, look) {
 }
 
 /**
- * Yields the postings in these units' folders in batches, as { entry, unit, time }, oldest first. An
+ * Yields the postings in these units' folders in batches, as { entry, unit, time, sealsPassed }, oldest
+ * first. `sealsPassed` counts the unit's seals among the records before it. An
  * imported transfer may be older than the seal before it, and then counts as booked right after that.
  */
 async function* postingsByTime(logs) {
   const sources = logs.map(({ files, folder, unit, range }) => {
     const sealedAt = range.sealFrom?.timestamp ?? -1n;
-    return { unit, sealedAt, chunks: chunksOf(files, `${folder}/records.bin`), waiting: [] };
+    return {
+      unit,
+      sealedAt,
+      sealsPassed: 0,
+      chunks: chunksOf(files, `${folder}/records.bin`),
+      waiting: [],
+    };
   });
   for (;;) {
     for (const source of sources) await readPostings(source);
@@ -1524,10 +1550,13 @@ async function readPostings(source) {
     const { done, value } = await chunks.next();
     if (done) return;
     for (const entry of cut(value, ENTRY_BYTES, 'records.bin')) {
-      if (entry[AT.kind] === KIND.seal) source.sealedAt = parseSeal(entry).timestamp;
+      if (entry[AT.kind] === KIND.seal) {
+        source.sealedAt = parseSeal(entry).timestamp;
+        source.sealsPassed += 1;
+      }
       if (entry[AT.kind] !== KIND.transfer && entry[AT.kind] !== KIND.remainder) continue;
-      const time = big(entry, AT.time, 2);
-      waiting.push({ entry, unit, time: time > source.sealedAt ? time : source.sealedAt + 1n });
+      const [own, { sealedAt, sealsPassed }] = [big(entry, AT.time, 2), source];
+      waiting.push({ entry, unit, time: own > sealedAt ? own : sealedAt + 1n, sealsPassed });
     }
   }
 }
@@ -1672,6 +1701,7 @@ class Replay {
     this.log.seals.push({ size: index + 1, time: seal.timestamp });
     this.log.firstRecordTime ??= seal.timestamp;
     await this.#checkContent(seal);
+    for (const older of this.log.older) if (older.size === index + 1) older.content = this.content;
   }
 
   async #checkContent(seal) {
@@ -1783,7 +1813,16 @@ async function checkUnit(log, { kind, ledger, account }, range) {
       ];
   }
   if (account === undefined) mustLiveIn(range.unit, states, range.slots);
-  const replay = new Replay(log, kind, range, await log.accounts('states-from', sealFrom), sealed);
+  const before = await log.accounts('states-from', sealFrom);
+  // A multiproof of only some accounts has the seal's root too.
+  const isComplete = ({ byId }, seal) => byId.size === (seal?.accountCount ?? 0);
+  if (kind === 'all')
+    must(
+      isComplete(before, sealFrom) && isComplete(sealed, sealTo),
+      'accounts_omitted',
+      log.folder,
+    );
+  const replay = new Replay(log, kind, range, before, sealed);
   await replay.run();
   const found = `${replay.postings} postings on ${states.length} accounts, none omitted or added, ${periodText(range)}`;
   if (kind === 'ledger') {
@@ -1879,12 +1918,12 @@ function transitText(rest, { byKey }) {
  */
 async function checkCrossings(claims, logs, unmatched, closing, slots, mustListOpening) {
   checkClearing(closing, slots);
-  const begun = logs.length > 1 ? logs.filter(({ range }) => range.sealFrom !== null) : [];
-  const isOpeningKnown = begun.every((log) => log.has('content-from.bin'));
-  const opening = [];
-  for (const log of isOpeningKnown ? begun : [])
-    opening.push(sealedContent(await log.read('content-from.bin'), log.range.sealFrom));
-  const [first, ...others] = unexplained(unmatched, opening, closing, slots);
+  const withOpeningSeal =
+    logs.length > 1 ? logs.filter(({ range }) => range.sealFrom !== null) : [];
+  const isOpeningKnown = withOpeningSeal.every((log) => log.has('content-from.bin'));
+  const opening = await Promise.all((isOpeningKnown ? withOpeningSeal : []).map(openingContentOf));
+  const faults = unexplained(unmatched, opening, closing, slots);
+  const [first, ...others] = faults;
   const open = closing.reduce((count, { opened }) => count + opened.length, 0);
   if (!isOpeningKnown) {
     const gap =
@@ -1900,9 +1939,57 @@ async function checkCrossings(claims, logs, unmatched, closing, slots, mustListO
       return [`in total, what was sent has arrived or is among ${open} open crossings`];
     }
   }
+  mustMatch(faults);
+  if (isOpeningKnown) await checkAfterOlder(logs, closing, slots);
+  warnOfLongTransit(claims, logs, unmatched, closing, slots);
+  return [`each transfer between units has both its sides, or is among ${open} open crossings`];
+}
+
+function mustMatch([first, ...others]) {
   if (first !== undefined)
     must(false, 'unmatched', unmatchedText(first), { 'more of them': others.length });
-  return [`each transfer between units has both its sides, or is among ${open} open crossings`];
+}
+
+/**
+ * Matches the legs again from each of the auditor's older epochs within the period. Their audits have
+ * checked the open crossings of those seals, while nobody may have checked those of the opening seal.
+ */
+async function checkAfterOlder(logs, closing, slots) {
+  for (const [i, { heads }] of logs[0].older.entries()) {
+    const sizeIn = ({ range }) => heads[range.unit - 1].size;
+    const isAfterOpening = (log) => sizeIn(log) > log.range.from.size;
+    if (!logs.some(isAfterOpening) || logs.some((log) => sizeIn(log) > log.range.to.size)) continue;
+    const opening = [];
+    for (const log of logs)
+      opening.push(isAfterOpening(log) ? log.older[i].content : await openingContentOf(log));
+    const sealsBefore = logs.map(
+      (log) => log.seals.filter(({ size }) => size <= sizeIn(log)).length,
+    );
+    const isLater = ({ unit, sealsPassed }) => sealsPassed >= sealsBefore[unit - 1];
+    mustMatch(unexplained(await UnmatchedLegs.of(logs, isLater), opening, closing, slots));
+  }
+}
+
+/** Returns the content of a unit's opening seal. It lists nothing if there is none, or the bundle lacks it. */
+async function openingContentOf(log) {
+  if (!log.has('content-from.bin')) return { opened: [], decided: [] };
+  return sealedContent(await log.read('content-from.bin'), log.range.sealFrom);
+}
+
+/**
+ * Warns of posted money that has been in transit for over an hour at the period's end. A crossing takes
+ * milliseconds while its units are up, so a lasting one may hide a diverted payment.
+ */
+function warnOfLongTransit(claims, logs, unmatched, closing, slots) {
+  const [first, ...others] = [...inTransit(closing, slots)].filter((crossing) => {
+    // Without postings in the period, it was open at the start already.
+    const { sealFrom, sealTo } = logs[crossing.from - 1].range;
+    const since = unmatched.find(crossing)?.time ?? sealFrom?.timestamp ?? sealTo.timestamp;
+    return crossing.posted !== 0n && sealTo.timestamp - since > HOUR_NS;
+  });
+  if (first === undefined) return;
+  const text = `in transit for over an hour: ${unmatchedText(first)}, and ${others.length} more`;
+  claims.warn('all units', 'in_transit_long', text);
 }
 
 /**
@@ -2573,21 +2660,19 @@ const originOf = (cluster, log) => `evenkeel/${cluster}/${log === 0 ? 'epochs' :
 
 /**
  * Checks what became of the other clusters that have held these books. Each of `listedClusters`
- * must be closed, in a line of successors that ends with this cluster, whose logs (`own`) must begin
+ * must be closed, in a line of successors that ends with this cluster, whose logs (`witnessedHeads`) must begin
  * with theirs. For others in the witness's file a gap is only a warning. Returns the clusters that
  * this one continues. `keys` are the witness's.
  */
-function checkFormers(claims, { newest, closed }, own, keys, options) {
-  const { listedClusters, since = [], acceptLost = [], retired = [] } = options;
-  const cluster = clusterOf(own[0].origin);
-  // An auditor who has kept a checkpoint of this cluster has seen how it began. The hashes for that
-  // proof may be archived by now.
-  const isFollowedAlready = since.some((bytes) => clusterOf(keptText(bytes)) === cluster);
-  const endsOf = (former) => own.map((_, log) => closed.get(originOf(former, log)));
+function checkFormers(claims, { newest, closed }, witnessedHeads, keys, options) {
+  const { listedClusters, acceptLost = [], retired = [] } = options;
+  const cluster = clusterOf(witnessedHeads[0].origin);
+  const closedHeadsOf = (former) =>
+    witnessedHeads.map((_, log) => closed.get(originOf(former, log)));
   /** Returns `former` and its successors before this cluster, or null if they don't lead to it. */
   const successionFrom = (former, before = []) => {
     if (former === cluster) return before;
-    const ends = endsOf(former);
+    const ends = closedHeadsOf(former);
     const isClosed = ends.every(
       (end) =>
         end && end.successor === ends[0].successor && keys.every((key) => end.times.has(key)),
@@ -2607,7 +2692,7 @@ function checkFormers(claims, { newest, closed }, own, keys, options) {
   const continued = [];
   for (const former of new Set([...mustBeClosed, ...mentioned])) {
     if (former === cluster) continue;
-    const [ends, { name }] = [endsOf(former), keys[0]];
+    const [ends, { name }] = [closedHeadsOf(former), keys[0]];
     if (successionFrom(former) === null)
       failOrWarn(
         former,
@@ -2615,12 +2700,13 @@ function checkFormers(claims, { newest, closed }, own, keys, options) {
         retired,
         `${name} has not closed the logs of cluster ${former} in favour of these, so others may have seen another past`,
       );
-    else if (own.every((seen, log) => isExtension(seen, ends[log]))) continued.push(former);
+    else if (witnessedHeads.every((seen, log) => isExtension(seen, ends[log])))
+      continued.push(former);
     else
       failOrWarn(
         former,
         'past_unproved',
-        isFollowedAlready ? [former] : acceptLost,
+        acceptLost,
         `the logs are not shown to begin with all that ${name} saw of cluster ${former}, which was closed after epoch ${ends[0].size}`,
       );
   }
@@ -2733,13 +2819,15 @@ export function parseMoment(text) {
 
 /**
  * Checks that the bundle has the scope `expect`, such as `all` or `ledger:978`. Its records must
- * begin no later than any older checkpoint of the epochs. Without one, and without `from`, all books
- * must be there from the beginning. They must also reach their own checkpoint, which the auditor keeps.
+ * begin no later than any older checkpoint of the epochs. Without one, all books must be there
+ * from the beginning, unless `trustOpening`: records before a seal of the bank's choice could hold
+ * another past of the same period. They must also reach their own checkpoint, which the auditor keeps.
  */
 function checkExpected(
+  claims,
   { scope, fromEpoch, toEpoch },
   epochs,
-  { expect, since = [], allSince = since, from },
+  { expect, since = [], sinceIncludingFormer = since, trustOpening },
 ) {
   const [kind, subject = ''] = expect.split(':');
   const own = `${scope.ledger ?? scope.account ?? scope.transfer ?? ''}`;
@@ -2747,17 +2835,16 @@ function checkExpected(
   const isKind = kind === scope.kind || (kind === 'balance' && scope.kind === 'account');
   const isIt = isKind && (subject && `${BigInt(subject)}`) === own;
   must(isIt, 'scope_other', `it is ${scope.kind}${own && `:${own}`}, and not ${expect}`);
-  if (!hasRecords(scope)) return [`it is ${expect}`];
-  const sizes = allSince
+  if (!hasRecords(scope) || kind === 'balance') return [`it is ${expect}`];
+  const sizes = sinceIncludingFormer
     .map((bytes) => parseCheckpoint(utf8.encode(keptText(bytes))))
     .flatMap(({ origin, size }) => (origin.endsWith('/epochs') ? size : []));
-  const kept = sizes.length === 0 ? undefined : Math.min(...sizes);
-  const fromEpochMax = kept ?? (kind === 'all' && from === undefined ? 0 : fromEpoch);
-  must(
-    fromEpoch <= fromEpochMax,
-    'period_short',
-    `the records of epochs ${fromEpochMax + 1} to ${fromEpoch} are missing`,
-  );
+  const oldestKeptEpoch = sizes.length === 0 ? undefined : Math.min(...sizes);
+  const fromEpochMax = oldestKeptEpoch ?? (kind === 'all' ? 0 : fromEpoch);
+  const gap = `the records of epochs ${fromEpochMax + 1} to ${fromEpoch} are missing`;
+  const hasGap = fromEpoch > fromEpochMax;
+  must(!hasGap || trustOpening, 'period_short', gap);
+  if (hasGap) claims.warn('bundle', 'opening_trusted', `${gap}, and could hold another past`);
   const { size } = epochs.checkpoint;
   must(
     kind !== 'all' || toEpoch === size,
@@ -2765,7 +2852,7 @@ function checkExpected(
     `the records of epochs ${toEpoch + 1} to ${size} are missing`,
   );
   return [
-    `it is ${expect}, from epoch ${fromEpoch + 1} to ${toEpoch}${kept === undefined ? '' : `, and leaves no gap after epoch ${kept}`}`,
+    `it is ${expect}, from epoch ${fromEpoch + 1} to ${toEpoch}${oldestKeptEpoch === undefined || hasGap ? '' : `, and leaves no gap after epoch ${oldestKeptEpoch}`}`,
   ];
 }
 
@@ -2825,13 +2912,13 @@ function isRecordOn(entry, idSuffix) {
 /** The business days that institutions have closed in a bundle's records, with their cut-off times. */
 class BusinessDays {
   /** By `ledger/day`: the day whose cut-offs apply, which may be an earlier one. */
-  #cutDays = new Map();
+  #cutOffDayByClosedDay = new Map();
   /** By `ledger/unit`: each day's last time in that unit, as { day, time }, ascending. */
   #cutOffs = new Map();
   /** By ledger: the timestamp of the next member of the bank's chain of records, while one is open. */
   #nextMember = new Map();
 
-  /** Takes any entry, in the order of its log. It accepts only chains that begin with a day's close of the derived id. */
+  /** Takes any entry, in the order of its log. Ignores a chain unless its first record closes a day, and has an id derived from that day. */
   add(entry) {
     if (!isRecordOn(entry, BANK.controlAccount)) return;
     const [ledger, code, number] = [
@@ -2844,14 +2931,15 @@ class BusinessDays {
       code === BANK.dayClosed &&
       number > 0 &&
       isOfDay(entry, number) &&
-      !this.#cutDays.has(`${ledger}/${number}`);
+      !this.#cutOffDayByClosedDay.has(`${ledger}/${number}`);
     if (!beginsChain && this.#nextMember.get(ledger) !== timestamp) return;
     this.#nextMember.set(
       ledger,
       (u16(entry, AT.flags) & FLAG.linked) === 0 ? null : timestamp + 1n,
     );
     const key = `${ledger}/${number}`;
-    if (code === BANK.dayClosed) this.#cutDays.set(key, u32(entry, AT.userData128 + 4));
+    if (code === BANK.dayClosed)
+      this.#cutOffDayByClosedDay.set(key, u32(entry, AT.userData128 + 4));
     if (code !== BANK.cutOff) return;
     if (!this.#cutOffs.has(key)) this.#cutOffs.set(key, []);
     this.#cutOffs
@@ -2861,7 +2949,7 @@ class BusinessDays {
 
   /** Returns the last time (ns) of a business day in a unit, or undefined if its close is not known. */
   endOf(ledger, unit, day) {
-    const cutDay = this.#cutDays.get(`${ledger}/${day}`);
+    const cutDay = this.#cutOffDayByClosedDay.get(`${ledger}/${day}`);
     return this.#cutOffs.get(`${ledger}/${unit}`)?.find((cutOff) => cutOff.day === cutDay)?.time;
   }
 
@@ -2910,9 +2998,9 @@ class Period {
       );
       if (!isWarned) this.claims.warn(subject, code, text);
     };
-    const endOf = (day, needsClose) => {
+    const endOf = (day, warnsIfCloseMissing) => {
       const [cutOff, midnight] = [this.days.endOf(ledger, unit, day), startOfDay(day + 1) - 1n];
-      if (cutOff === undefined && needsClose)
+      if (cutOff === undefined && warnsIfCloseMissing)
         warnOnce(
           'day_in_utc',
           `these records lack the close of ${dayText(day)}, so that day ends at midnight in UTC`,
@@ -2926,7 +3014,7 @@ class Period {
       return cutOff ?? midnight;
     };
     let [after, until] = [sealFrom?.lastRow ?? -1n, sealTo.timestamp];
-    // An institution has closed no day before its first.
+    // The day before an institution's first has no close, so don't warn of that.
     const startsAtFirstBusinessDay =
       sealFrom === null && this.days.dayOf(ledger, unit, 0n) >= from?.day;
     if (from !== undefined)
@@ -2968,17 +3056,21 @@ const noSums = () => ({
 
 /**
  * Returns each account's sums over the period, with its id, ledger and code, by the key of its id. The
- * parts of a spread account are added up, and clearing accounts have the code null.
+ * parts of a spread account are added up, unless they differ in ledger or code. Clearing accounts have
+ * the code null.
  */
 async function sumsByAccount(logs, period) {
   const accounts = new Map();
+  const sumsOf = (key, unit) => accounts.get(`${key}/${unit}`) ?? accounts.get(key);
   for (const log of logs) {
     for (const state of cut(await log.read('states-to.bin'), STATE_BYTES)) {
       const code = u16(state, STATE.unit) === 0 ? u16(state, STATE.code) : null;
-      if (!accounts.has(idKey(state, 0)))
-        accounts.set(idKey(state, 0), {
+      const [key, ledger] = [idKey(state, 0), u32(state, STATE.ledger)];
+      const other = accounts.get(key);
+      if (other?.ledger !== ledger || other.code !== code)
+        accounts.set(other ? `${key}/${log.range.unit}` : key, {
           id: idOf(state),
-          ledger: u32(state, STATE.ledger),
+          ledger,
           code,
           ...noSums(),
         });
@@ -2991,7 +3083,7 @@ async function sumsByAccount(logs, period) {
         'creditsPending',
         'creditsBefore',
       ].entries())
-        accounts.get(idKey(state, 0))[name] += big(state, STATE.debits + i * 16, 4);
+        sumsOf(idKey(state, 0), log.range.unit)[name] += big(state, STATE.debits + i * 16, 4);
   }
   for await (const postings of postingsByTime(logs))
     for (const posting of postings) {
@@ -3003,7 +3095,7 @@ async function sumsByAccount(logs, period) {
         ['debit', 1n],
         ['credit', -1n],
       ]) {
-        const sums = accounts.get(keyOf(effect[side])) ?? noSums();
+        const sums = sumsOf(keyOf(effect[side]), unit) ?? noSums();
         if (period.isLateAccrual(posting)) sums.lateAccruals += sign * posted;
         if (time > until) continue;
         sums[time <= after ? `${side}sBefore` : `${side}s`] += posted;
@@ -3017,7 +3109,7 @@ async function sumsByAccount(logs, period) {
 async function checkPeriod(claims, logs, info, options) {
   must(hasRecords(info.scope), 'scope_other', 'it has no records for --from, --to or --csv');
   const period = await Period.of(claims, logs, info, options);
-  const [start, times] = ['after', 'until'].map((end) => {
+  const [startText, endText] = ['after', 'until'].map((end) => {
     const all = Array.from(period.bounds.values(), (bounds) => bounds[end]).sort((a, b) =>
       Number(a - b),
     );
@@ -3025,13 +3117,13 @@ async function checkPeriod(claims, logs, info, options) {
   });
   if (info.scope.kind !== 'account')
     return [
-      `the records cover your period, which is cut off ${options.from === undefined ? '' : `at ${start} and `}at ${times}`,
+      `the records cover your period, which is cut off ${options.from === undefined ? '' : `at ${startText} and `}at ${endText}`,
       period,
     ];
   const [{ id, ledger, ...sums }] = (await sumsByAccount(logs, period)).values();
   const posted = `debits ${sums.debitsBefore + sums.debits}, credits ${sums.creditsBefore + sums.credits}`;
   return [
-    `account ${shown(id)} in ledger ${ledger} at ${times}: ${posted} (pending: ${sums.debitsPending} and ${sums.creditsPending})`,
+    `account ${shown(id)} in ledger ${ledger} at ${endText}: ${posted} (pending: ${sums.debitsPending} and ${sums.creditsPending})`,
     period,
   ];
 }
@@ -3101,11 +3193,11 @@ const hashOfText = (text, length) =>
 
 /**
  * Formats a user's text as a cell. An apostrophe keeps a spreadsheet from taking it for a formula, a
- * number or a date. Some split cells at a semicolon, so one follows that too.
+ * number or a date. Some split cells at a semicolon, tab or line break, so one follows those too.
  */
 function textCell(text) {
   const plain = text.replace(
-    /(?<=^|;)(?=[\s"]*[=+\-@\uff1d\uff0b\uff0d\uff20])|^(?=[\s(.]*\d)/g,
+    /(?<=^|[;\t\r\n])(?=[\s"]*[=+\-@\uff1d\uff0b\uff0d\uff20])|^(?=[\s(.]*\d)/g,
     "'",
   );
   return /[",\r\n]/.test(plain) ? `"${plain.replaceAll('"', '""')}"` : plain;
@@ -3165,6 +3257,7 @@ class WorkingPapers {
   }
 
   *#trialBalance(totals) {
+    const ifOfDay = (cell) => (this.period?.to?.day === undefined ? '' : cell);
     for (const sums of totals) {
       const { ledger, code, lateAccruals } = sums;
       yield {
@@ -3172,8 +3265,8 @@ class WorkingPapers {
         code: code ?? 'between units',
         label_unverified: textCell(this.labels.get(`${ledger}/${code}`)?.join(' ') ?? ''),
         ...this.#balanceCells(sums),
-        accrued_after_cut_off: this.#amount(ledger, lateAccruals),
-        closing_with_accruals: this.#amount(ledger, closingOf(sums) + lateAccruals),
+        accrued_after_cut_off: ifOfDay(this.#amount(ledger, lateAccruals)),
+        closing_with_accruals: ifOfDay(this.#amount(ledger, closingOf(sums) + lateAccruals)),
       };
     }
   }
@@ -3256,8 +3349,8 @@ class WorkingPapers {
         if (u16(entry, AT.code) !== BANK.name || !isRecordOn(entry, BANK.namesAccount)) return;
         const [high, low] = [big(entry, AT.userData64, 2), u32(entry, AT.userData32)];
         const key = `the name ${high}/${low} of ledger ${u32(entry, AT.ledger)}/0/0`;
-        // The first registration wins. Only one with the derived id is known to be the first if the
-        // records begin later than the books.
+        // The first registration wins. A bundle that starts later than the books may lack an earlier
+        // one, which only the id derived from the name rules out.
         const isFirst =
           !taken.has(key) &&
           (log.range.sealFrom === null || big(entry, AT.id, 4) === hashOfText(key, 10));
@@ -3346,6 +3439,8 @@ function isControlRecord(entry) {
  * - `acceptLost`: ids of predecessor clusters whose lost records are accepted.
  * - `retired`: ids of other clusters whose logs the witnesses' operators have removed.
  * - `expect`: the scope that the bundle must have, such as 'all'.
+ * - `sinceIncludingFormer`: the checkpoints after which `expect` allows no gap, if more than `since`.
+ * - `trustOpening`: turns such a gap into a warning, for books whose older records are archived.
  * - `asked`, `from`, `to`: by `parseMoment`, when the bundle was asked for, and the period to cover.
  * - `papers`: { labels, withControlRecords }. A VERIFIED result then has the working papers as `tables`.
  */
@@ -3454,7 +3549,7 @@ export async function verifyBundle(bundle, options = {}) {
   const { expect, asked, from, to, papers } = options;
   if (expect !== undefined)
     await checkUnlessFailed('bundle', 'expected', () =>
-      checkExpected(info, logs.get('epochs'), options),
+      checkExpected(claims, info, logs.get('epochs'), options),
     );
   if (asked !== undefined)
     await checkUnlessFailed('bundle', 'fresh', () => checkFresh(units, asked));
@@ -3527,7 +3622,7 @@ export async function verifyDropped(bundle, lost, options) {
   const now = await verifyBundle(bundle, {
     ...options,
     since: since.filter((one) => !isFormer(one)),
-    allSince: since,
+    sinceIncludingFormer: since,
   });
   const former = await verifyBundle(lost, {
     policy: formerPolicy,
@@ -3748,6 +3843,7 @@ const OPTIONS = {
   '--since': ['FILE', asGiven],
   '--strict': [],
   '--expect': ['SCOPE', scopeName],
+  '--trust-opening': [],
   '--asked': ['TIME', parseMoment],
   '--from': ['DAY', parseMoment],
   '--to': ['DAY', parseMoment],

@@ -85,7 +85,9 @@ export class AuditExports {
    */
   export(request: BundleRequest): ExportChunks {
     this.#options.assertEpochs();
-    const hasOlderReplicas = !this.#options.core.version.supports(RuleVersion.frontiersAndOpenings);
+    const hasOlderReplicas = !this.#options.core.version.supports(
+      RuleVersion.exportsFrontierAndOpening,
+    );
     return this.#begin({ ...this.#own, request, sealed: this.#sealed, hasOlderReplicas });
   }
 

@@ -3,6 +3,7 @@ import { expect, it } from 'vitest';
 import type { BundleRequest } from '../../../ledger/audit/bundle/request.ts';
 import { verifyBundle } from '../../../ledger/audit/bundle/verify.mjs';
 import { RowKind, TransferFlag } from '../../../ledger/layout.ts';
+import { ForgedLog } from '../testing/forger.ts';
 import {
   clearingId,
   decidedRow,
@@ -14,6 +15,7 @@ import {
   slotsOf,
 } from '../testing/made-up-logs.ts';
 import { filesOf, inMemory, smallBank } from '../testing/small-bank.ts';
+import { entryOf } from './period.ts';
 
 const SENT: MadeUpTransfer = { id: 100n, debit: 1n, credit: 9n, amount: 50n, moves: [0n, 50n] };
 const CENTS = (amount: bigint) => ({ amount, moves: [0n, amount] }) as const;
@@ -39,12 +41,18 @@ async function outcome(
   units: MadeUpUnit[],
   epochs: number,
   request: Partial<BundleRequest> = {},
-  { hasOlderReplicas = false, strict = true } = {},
+  { hasOlderReplicas = false, strict = true, keptEpoch = 0 } = {},
 ): Promise<string> {
   const logs = { ...madeUpLogs(units, epochs), hasOlderReplicas };
-  const options = { policy: Buffer.from(logs.policy), strict };
+  const entries = Array.from({ length: keptEpoch }, (_, i) => Buffer.from(entryOf(logs, i + 1)));
+  const since = keptEpoch === 0 ? [] : [new ForgedLog(0, entries).checkpoint];
+  const options = {
+    policy: Buffer.from(logs.policy),
+    strict,
+    since: since.map((one) => Buffer.from(one)),
+  };
   const { verdict, claims, warnings } = await verifyBundle(
-    inMemory(filesOf(logs, request)),
+    inMemory(filesOf(logs, { ...request, since })),
     options,
   );
   return [
@@ -94,6 +102,47 @@ it('what one period lists as in transit must arrive in the next', async () => {
   for (const unit of [home, far]) unit.seal(2);
   expect(await outcome([home, far], 2, { to: { epoch: 1 } })).toBe('VERIFIED beyond_period');
   expect(await outcome([home, far], 2, { from: { epoch: 1 } })).toBe('unmatched');
+});
+
+it('a row that was planted in a seal within the last audit excuses nothing later', async () => {
+  const { home, far, send, receive } = twoUnits();
+  const diverted = { ...SENT, credit: 8n };
+  send({ leg: RowKind.reservation, moves: [50n, 0n] });
+  for (const [epoch, listed] of [diverted, SENT].entries()) {
+    home.seal(epoch + 1, [openRow(listed, 2, 1)]);
+    far.seal(epoch + 1);
+  }
+  send({ ...diverted, leg: RowKind.debitSide, moves: [-50n, 50n] });
+  receive(diverted);
+  for (const unit of [home, far]) unit.seal(3);
+  const from = { from: { epoch: 1 } };
+  expect(await outcome([home, far], 3, { to: { epoch: 2 } })).toBe('VERIFIED beyond_period');
+  expect(await outcome([home, far], 3, from)).toBe('VERIFIED');
+  expect(await outcome([home, far], 3, from, { keptEpoch: 2 })).toBe('unmatched');
+});
+
+it('an open crossing does not excuse two sides with different amounts', async () => {
+  const { home, far, send, receive } = twoUnits();
+  send({ amount: 20n, leg: RowKind.reservation, moves: [20n, 0n] });
+  send(CENTS(30n));
+  receive();
+  home.seal(1, [openRow({ ...SENT, amount: 20n }, 2, 1)]);
+  far.seal(1, [], [decidedRow(1, 1)]);
+  expect(await outcome([home, far], 1)).toBe('unmatched');
+});
+
+it('warns of money that stays in transit, also in a later period', async () => {
+  const { home, far, send, receive } = twoUnits();
+  send({ leg: RowKind.reservation, moves: [50n, 0n] });
+  receive();
+  for (const epoch of [1, 2]) {
+    home.seal(epoch, [openRow(SENT, 2, 1)]);
+    far.seal(epoch, [], [decidedRow(1, 1)]);
+    for (const unit of [home, far]) unit.passDays(1);
+  }
+  expect(await outcome([home, far], 2, { to: { epoch: 1 } })).toBe('VERIFIED beyond_period');
+  expect(await outcome([home, far], 2)).toBe('VERIFIED in_transit_long');
+  expect(await outcome([home, far], 2, { from: { epoch: 1 } })).toBe('VERIFIED in_transit_long');
 });
 
 it('a bundle of 0.5.0 verifies, but says that it lacks what was in transit at its start', async () => {

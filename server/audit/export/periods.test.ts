@@ -1,5 +1,6 @@
 // The auditor names a period and a time, and a bank that has all keys dates its records as it likes.
 import { expect, it } from 'vitest';
+import { spreadAccountId } from '../../../client/index.ts';
 import type { BundleRequest } from '../../../ledger/audit/bundle/request.ts';
 import {
   parseMoment,
@@ -10,6 +11,7 @@ import { RowKind, TransferFlag } from '../../../ledger/layout.ts';
 import { ForgedLog } from '../testing/forger.ts';
 import { clearingId, MadeUpUnit, madeUpLogs, NO_HOLD, slotsOf } from '../testing/made-up-logs.ts';
 import { filesOf, inMemory } from '../testing/small-bank.ts';
+import { signedAgain } from '../testing/tampering.ts';
 import { entryOf } from './period.ts';
 
 const PAID = { id: 100n, debit: 1n, credit: 2n, amount: 50n, moves: [0n, 50n] } as const;
@@ -93,6 +95,68 @@ it('no gap may follow any older checkpoint, in whatever order they are given', a
     'period_short',
     'period_short',
     'period_short',
+  ]);
+});
+
+it('a first audit starts with the books, since records before a backdated seal can hold another past', async () => {
+  const unit = oneUnit();
+  unit.passDays(2);
+  unit.transfer(PAID);
+  unit.passDays(3);
+  unit.seal(1);
+  unit.passDays(-5);
+  unit.seal(2);
+  unit.passDays(5);
+  unit.seal(3);
+  const asked = { expect: 'all', from: day(2), to: day(4) };
+  const late = { from: { epoch: 2 } };
+  expect(await outcome(unit, 3, () => asked, late)).toBe('period_short');
+  expect(await outcome(unit, 3, () => asked)).not.toBe('VERIFIED');
+  const trusted = await audit(unit, 3, () => ({ ...asked, trustOpening: true }), late);
+  expect(trusted.rows.about).toContainEqual(
+    expect.objectContaining({ item: 'WARN bundle [opening_trusted]' }),
+  );
+});
+
+it('a balance is proved by a statement that opens after the kept checkpoint', async () => {
+  const unit = oneUnit();
+  for (const epoch of [1, 2, 3]) unit.seal(epoch);
+  const request = { scope: { kind: 'account', account: 1n }, from: { epoch: 2 } } as const;
+  const as = (scope: string) =>
+    outcome(unit, 3, (kept) => ({ expect: scope, since: [kept(1)] }), request);
+  expect([await as('balance:1'), await as('account:1')]).toEqual(['VERIFIED', 'period_short']);
+});
+
+it('all books need every account, and not just a proof of some', async () => {
+  const unit = oneUnit();
+  unit.account(3n, 2);
+  for (const epoch of [1, 2]) unit.seal(epoch);
+  const logs = madeUpLogs([unit], 2);
+  const files = filesOf(logs, { from: { epoch: 1 } });
+  const some = filesOf(logs, { from: { epoch: 1 }, scope: { kind: 'ledger', ledger: 1 } });
+  for (const [path, bytes] of some) if (path.includes('/states-')) files.set(path, bytes);
+  const { claims } = await verifyBundle(inMemory(signedAgain(files, logs)));
+  expect(claims.find(({ holds }) => !holds)?.code).toBe('accounts_omitted');
+});
+
+it('the papers keep apart the parts of a spread account that differ in their code', async () => {
+  const [slots, spread] = [slotsOf(9n), spreadAccountId(7n)];
+  const units = [new MadeUpUnit(1, slots), new MadeUpUnit(2, slots)];
+  for (const [i, unit] of units.entries()) {
+    const payer = [1n, 9n][i]!;
+    unit.account(payer);
+    unit.account(spread, 1, 20 + i);
+    unit.transfer({ ...PAID, id: PAID.id + payer, debit: payer, credit: spread });
+    unit.seal(1);
+  }
+  const logs = madeUpLogs(units, 1);
+  const options = { policy: Buffer.from(logs.policy), papers: {} };
+  const { tables } = await verifyBundle(inMemory(filesOf(logs, {})), options);
+  const [, rows] = (await Array.fromAsync(tables!)).find(([name]) => name === 'trial-balance')!;
+  expect(await Array.fromAsync(rows)).toMatchObject([
+    { code: 10, closing: '1.00', accrued_after_cut_off: '' },
+    { code: 20, closing: '-0.50' },
+    { code: 21, closing: '-0.50' },
   ]);
 });
 

@@ -100,6 +100,13 @@ it('a restore from behind the witness needs the consent of the auditor, and stay
   );
 });
 
+it('a checkpoint of the successor is no consent, since an older verifier may have accepted it', async () => {
+  const witness = witnessOf([million, 2, FIRST]);
+  witness.close(FIRST, SECOND);
+  const since = [Buffer.from(logsOf(cent, 4, SECOND).all[0]!.checkpoint)];
+  expect(await outcome(witness, cent, SECOND, { since })).toBe('past_unproved');
+});
+
 it('a successor in between must be continued too, although the auditor has not heard of it', async () => {
   const witness = witnessOf([million, 1, FIRST], [million, 2, SECOND]);
   witness.close(FIRST, SECOND);
