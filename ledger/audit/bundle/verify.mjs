@@ -2186,8 +2186,10 @@ async function checkIds(claims, logs, unmatched) {
   // A cross-unit transfer is counted in the unit of its debit account, if the records have that
   // leg.
   const eachKey = async (look) => {
-    for (const { transfer, to, legs } of logs.length > 1 ? unmatched.byKey.values() : [])
-      for (let i = legs; i < 0; i += 1)
+    for (const { transfer, to, debitLessCreditLegs } of logs.length > 1
+      ? unmatched.byKey.values()
+      : [])
+      for (let i = debitLessCreditLegs; i < 0; i += 1)
         look(transfer.subarray(0, 16), { folder: `unit-${to}`, isFar: true });
     for (const log of logs)
       await eachRecord(log, (entry) => {
