@@ -95,11 +95,11 @@ groups:
         annotations:
           summary: "Requests are refused because a leader's disk is full"
       - alert: EvenkeelFillsUp
-        expr: evenkeel_time_until_full_seconds < 30 * 86400
+        expr: evenkeel_time_until_full_seconds < 90 * 86400
         for: 1h
         labels: { severity: ticket }
         annotations:
-          summary: "The {{ $labels.resource }} space of {{ $labels.instance }} runs out in less than 30 days"
+          summary: "{{ $labels.instance }} runs out of room ({{ $labels.resource }}) in less than 90 days"
       - alert: EvenkeelServerDown
         expr: up{job=~"evenkeel.*"} == 0
         for: 1m

@@ -38,6 +38,6 @@ it('warns while a disk that is half full has no space to repair its largest unit
   const repairBytes = 900e9;
   expect(linesOf({ repairBytes, repairDays: 80 })[3]).toMatch(/lasts 80 days.*grow into a spare/);
   expect(linesOf({ repairBytes, repairDays: 100 }, { repairBytes, repairDays: 0 })[3]).toMatch(
-    /repair space of server 2: too little, .* \(a repair needs 900 GB\); enlarge the disk/,
+    /repair space of server 2: too little to repair .* \(a repair needs 900 GB\); enlarge the disk/,
   );
 });

@@ -10,7 +10,7 @@ const DAYS_MIN = 90;
 const GROW = 'move a unit, or grow into a spare one';
 const EXHAUSTED: Partial<Record<DoctorCheck, string>> = {
   memory: 'full, new accounts are refused (memory_full)',
-  repair_space: 'too little, corrupt books could not be repaired',
+  repair_space: 'too little to repair corrupt books',
 };
 const UNKNOWN = 'growth is not known yet: it takes a minute to measure';
 

@@ -338,7 +338,7 @@ const SCENES: Readonly<Record<string, readonly Scene[]>> = {
       sounds: [
         [
           { ...AT_A, resource: 'disk', ...TICKET },
-          'The disk space of a runs out in less than 30 days',
+          'a runs out of room (disk) in less than 90 days',
         ],
       ],
     },

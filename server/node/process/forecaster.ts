@@ -67,7 +67,7 @@ export class Forecaster {
     const { accounts, accountsMax } = accountUsage(this.#units, accountsMaxOf(this.#memoryBytes));
     const diskRoomBytes = spareBytes + sum('freeBytes');
     const repairBytes = this.#repairBytes;
-    // New books can't use the free pages of other files, and grow along with the old ones.
+    // Growth both uses free space and enlarges the books that a repair copies.
     const repairBytesPerDay = bytesPerDay * (1 + repairBytes / (sum('usedBytes') || 1));
     return create(ForecastSchema, {
       repairBytes,
@@ -86,12 +86,16 @@ export class Forecaster {
     });
   }
 
-  /** The size of the largest books that another server could repair. 0 if there are none. */
+  /**
+   * The size of the largest books that another server could repair, or 0. A replica that is behind
+   * doesn't count, because its repair may be using that space already.
+   */
   get #repairBytes(): number {
     const replicated = this.#units.filter(({ others }) => others.voters.length > 1);
+    const samples = replicated.map(({ unit }) => this.#samples.get(unit));
     return Math.max(
       0,
-      ...replicated.map(({ unit }) => this.#samples.get(unit)?.booksUsedBytes ?? 0),
+      ...samples.map((one) => (one?.state === 'current' ? one.booksUsedBytes : 0)),
     );
   }
 
