@@ -122,7 +122,7 @@ export function unitTable(units: readonly UnitListRow[]): string {
     'waiting',
     'crossings',
     'oldest',
-    ...(anySpare ? ['kind', 'share'] : []),
+    ...(anySpare ? ['kind', 'share since start'] : []),
     ...(anyPlaced ? ['servers'] : []),
   ];
   return table([header, ...rows]);

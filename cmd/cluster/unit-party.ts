@@ -8,7 +8,7 @@ const NUMBER_MAX = 2 ** 48 - 1;
 /** The option with which the bank's commands open a customer in a chosen unit. */
 export const UNIT_OPTION = [
   '--unit <n>',
-  "open the customer in this unit, under the party that 'evenkeel unit party' derives from the number",
+  'open the customer in this unit; later commands need the printed party, not your number',
 ] as const;
 
 /**

@@ -153,6 +153,6 @@ async function printZones(flags: ServersFlags & ListFlags): Promise<void> {
     ],
   );
   const header = ['zone', 'city', 'leader weight', 'servers', 'holds units', 'leads'];
-  if (anySpare) header.push('of those spare', 'share of transfers');
+  if (anySpare) header.push('leads spare', 'transfers since start');
   printOut(flags, { zones }, table([header, ...rows]));
 }

@@ -44,7 +44,7 @@ export function register(drill: Command): void {
     )
     .option('--no-full-replica', 'no server holds every unit')
     .option('--clients <n>', 'client processes that share the load', '1')
-    .option('--units <n>', 'number of units (shards)', '4')
+    .option('--units <n>', 'number of even units; 1 comes nearest to the default layout', '4')
     .option('--batch <n>', 'transfers a request, up to 8190', '1')
     .option(
       '--crossings <share>',

@@ -559,8 +559,8 @@ export class Machine {
     return this.#state.ids.evicted.isFilling;
   }
 
-  /** Whether `addIds` needs only the first of the next stored transfer ids. */
-  get wantsOneId(): boolean {
+  /** Whether an unused id range is being sought, for which `addIds` needs only one stored id. */
+  get isProbingIdGap(): boolean {
     return this.#state.ids.evicted.isProbeNext;
   }
 

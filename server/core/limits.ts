@@ -185,7 +185,7 @@ export const ID_FILTER_WINDOW_IDS = 65_536;
 export const ID_FILTER_SLICE_IDS = { min: 2_048, max: 65_536 } as const;
 /**
  * Number of transfer ids that a unit loads into its filter for each id that it had to look up meanwhile.
- * Both take about the same time, so the filter fills fastest when its absence costs most.
+ * Loading that many costs about as much as one look-up, so the filter fills fastest when its absence costs most.
  */
 export const ID_FILTER_IDS_PER_LOOK_UP = 16;
 /**

@@ -32,7 +32,7 @@ const FIGURES: MetricSources = {
   accessLog: { problem: 'the disk is full', usedRatio: 0.25 },
   corruptions: { books: 2, audit: 0, log: 1 },
   checks: [{ unit: 1, checkedMs: 1_800_000_000_500 }],
-  idChecks: [{ unit: 1, lookUps: 17, filterBytes: 65_536 }],
+  idFilters: [{ unit: 1, lookUps: 17, filterBytes: 65_536 }],
   issuers: [{ issuer: 'id', keys: { problem: 'HTTP 503' } }],
   topology: {
     ...TOPOLOGY,

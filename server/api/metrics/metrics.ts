@@ -34,7 +34,7 @@ export interface MetricSources {
   /** When the background integrity check last finished for each unit. Empty if the check is off. */
   readonly checks: readonly { readonly unit: number; readonly checkedMs: number }[];
   /** Each replica's look-ups of transfer ids on disk, and the size of the filter that saves them. */
-  readonly idChecks: readonly {
+  readonly idFilters: readonly {
     readonly unit: number;
     readonly lookUps: number;
     readonly filterBytes: number;
@@ -127,13 +127,13 @@ export const METRICS = {
     type: 'counter',
     help: 'Transfer ids that this replica has had to look up in its books before applying an entry.',
     label: 'unit',
-    samples: ({ idChecks }) => idChecks.map(({ unit, lookUps }) => [lookUps, unit]),
+    samples: ({ idFilters }) => idFilters.map(({ unit, lookUps }) => [lookUps, unit]),
   },
   evenkeel_unit_id_filter_bytes: {
     type: 'gauge',
     help: "Memory of this replica's Bloom filter of transfer ids, which saves those look-ups. 0 while ids ascend.",
     label: 'unit',
-    samples: ({ idChecks }) => idChecks.map(({ unit, filterBytes }) => [filterBytes, unit]),
+    samples: ({ idFilters }) => idFilters.map(({ unit, filterBytes }) => [filterBytes, unit]),
   },
   evenkeel_unit_unanswered_requests: {
     type: 'gauge',

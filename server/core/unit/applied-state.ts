@@ -306,7 +306,9 @@ export class AppliedState implements StateMachine {
       const wanted = (this.idLookUps - this.#idLookUpsAtSlice) * ID_FILTER_IDS_PER_LOOK_UP;
       const count = Math.min(Math.max(wanted, ID_FILTER_SLICE_IDS.min), ID_FILTER_SLICE_IDS.max);
       try {
-        machine.addIds(this.books.idsAfter(machine.idsFilledTo, machine.wantsOneId ? 1 : count));
+        machine.addIds(
+          this.books.idsAfter(machine.idsFilledTo, machine.isProbingIdGap ? 1 : count),
+        );
       } catch (error) {
         this.halt(error);
       }

@@ -46,7 +46,7 @@ export function metricSourcesOf(
       other: otherCorruptions,
     },
     checks: config.limits.booksCheckMs > 0 ? checks : [],
-    idChecks: core.units.map(({ unit, idLookUps, machine }) => ({
+    idFilters: core.units.map(({ unit, idLookUps, machine }) => ({
       unit,
       lookUps: idLookUps,
       filterBytes: machine.idFilterBytes,

@@ -422,7 +422,7 @@ export const configSchema = z.strictObject({
   }),
   units: z.int().min(1).max(256).default(4).meta({
     description:
-      'The number of units (shards). It is fixed when the cluster is created, and must be the same on all servers.',
+      'The number of units (shards). It is fixed when the cluster is created, and must be the same on all servers. `init` always sets it, with `spareUnits` for its default layout.',
   }),
   spareUnits: z.int().min(0).max(255).default(0).meta({
     description:

@@ -7,7 +7,7 @@ import { restoreFailed } from '../errors.ts';
 import type { BuildCalls, BuildResponse } from './worker.ts';
 
 /** Returns the large buffers that only this batch uses, which can go to another thread without a copy. */
-export function movableBuffersOf({ transfers }: WriteBatch): ArrayBuffer[] {
+export function transferListOf({ transfers }: WriteBatch): ArrayBuffer[] {
   return transfers.length === 0 ? [] : [transfers.buffer as ArrayBuffer];
 }
 

@@ -1,5 +1,5 @@
 import { baseDiffers, restoreFailed } from '../errors.ts';
-import { BuildThread, movableBuffersOf } from './build-thread.ts';
+import { BuildThread, transferListOf } from './build-thread.ts';
 import type { BuiltUnit, UnitPart, UnitTask } from './unit.ts';
 
 /** Replayed batches that may wait for the writer, which pauses whenever it merges its indexes. */
@@ -32,7 +32,7 @@ export class BuildPipeline {
       if (replayed === null) continue;
       const { batch, records } = replayed;
       const write = Promise.resolve(writes.at(-1))
-        .then(() => this.#writer.call(unit, 'write', { file, batch }, movableBuffersOf(batch)))
+        .then(() => this.#writer.call(unit, 'write', { file, batch }, transferListOf(batch)))
         .then(() => onWritten(records));
       // A failure is thrown where the write is awaited.
       write.catch(() => {});
@@ -50,11 +50,11 @@ export class BuildPipeline {
   /** Verifies a database that `build` has written, unless it only serves to make a new base backup. */
   async verify({ unit, file, base, goal }: UnitTask): Promise<void> {
     if (goal !== null && 'plan' in goal) return;
-    const [inStorage, inContents] = await Promise.all([
+    const [storageMismatch, contentsMismatch] = await Promise.all([
       this.#writer.call(unit, 'verify', { file, scope: 'storage' }),
       this.#replayer.call(unit, 'verify', { file, scope: 'contents' }),
     ]);
-    const difference = inStorage ?? inContents;
+    const difference = storageMismatch ?? contentsMismatch;
     if (difference === null) return;
     const { table, row, expected, found } = difference;
     const why = `${table} ${row} should be ${expected}, and is ${found}`;

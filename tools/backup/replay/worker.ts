@@ -4,7 +4,7 @@ import { openToLoad } from '../../../server/books/file/connection.ts';
 import { type VerifyScope, verifyBooks } from '../../../server/books/verify/verify.ts';
 import { BooksWriter } from '../../../server/books/write/writer.ts';
 import { EvenkeelError } from '../../../server/core/error.ts';
-import { movableBuffersOf } from './build-thread.ts';
+import { transferListOf } from './build-thread.ts';
 import { UnitBuilder, type UnitPart, type UnitTask } from './unit.ts';
 
 let builder: UnitBuilder;
@@ -41,7 +41,7 @@ function throwIfStopped(): void {
 async function respond({ name, input }: { name: keyof BuildCalls; input: never }): Promise<void> {
   try {
     const result = await CALLS[name](input);
-    const buffers = result && 'batch' in result ? movableBuffersOf(result.batch) : [];
+    const buffers = result && 'batch' in result ? transferListOf(result.batch) : [];
     parentPort!.postMessage({ result } satisfies BuildResponse, buffers);
   } catch (error) {
     const code = error instanceof EvenkeelError ? error.code : null;
