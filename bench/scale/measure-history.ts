@@ -1,5 +1,6 @@
 import { writeFileSync } from 'node:fs';
 import { ServerViews } from '../../live/checks/views.ts';
+import { clientsOf } from '../../live/cluster/clients.ts';
 import type { LocalCluster } from '../../live/cluster/local-cluster.ts';
 import { openBooks } from '../peers/books.ts';
 import { sessionOf } from '../peers/systems/evenkeel.ts';
@@ -17,7 +18,7 @@ import { panelsChart, type Sample } from './panels.ts';
 
 const [folder = '', accounts = '', transfers = '', chart = ''] = process.argv.slice(2);
 const STEPS = 10;
-const SEAL_MS_MAX = 600_000;
+const WAIT_MS_MAX = 600_000;
 const LATENCY_LOAD = { perSecond: 1_000, seconds: 10 };
 const HISTORY = 'million transfers';
 const [RATE, P99, MEMORY, START] = [
@@ -33,7 +34,9 @@ for (const hasRandomIds of [false, true]) {
   const samples: Sample[] = [];
   series.set(name, samples);
   const settings = { zones: 1, metrics: true, overrides: { audit: NO_TIMED_SEALS } } as const;
-  await onDefaultCluster(folder, settings, async (cluster, clients) => {
+  await onDefaultCluster(folder, settings, async (cluster) => {
+    // After a start, full batches of random ids queue while the filter of ids is filled.
+    const clients = clientsOf(cluster, { retryWindowMs: WAIT_MS_MAX });
     const payments = paymentsOn(
       await clients[0]!.topology(),
       spareLayoutOf(DEFAULT_UNITS, Number(accounts)),
@@ -61,7 +64,7 @@ async function measureStep(cluster: LocalCluster, views: ServerViews, load: Load
     const { ms } = await timed(() => loadCount(load, half).then(() => awaitIdle(cluster, views)));
     return round(half / ms);
   };
-  const seal = await timed(() => cluster.seal(SEAL_MS_MAX));
+  const seal = await timed(() => cluster.seal(WAIT_MS_MAX));
   await server.end();
   const start = await timed(() => cluster.restart(server.id));
   const rateAfterStart = await settledRate();

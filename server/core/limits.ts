@@ -187,7 +187,7 @@ export const ID_FILTER_SLICE_IDS = { min: 2_048, max: 65_536 } as const;
  * Number of transfer ids that a unit loads into its filter for each id that it had to look up meanwhile.
  * Loading that many costs about as much as one look-up, so the filter fills fastest when its absence costs most.
  */
-export const ID_FILTER_IDS_PER_LOOK_UP = 16;
+export const ID_FILTER_IDS_PER_LOOK_UP = 128;
 /**
  * Minimum interval between loads of transfer ids from SQLite, while a unit builds its in-memory
  * filter of existing ids. Loading in every event-loop iteration would double the latency of all

@@ -1,17 +1,26 @@
 import type { Database } from 'better-sqlite3';
 import { tableOf, tablesOf } from '../file/checksums/tables.ts';
 import { BLOCK_ENTRIES, type RunBlock } from './block.ts';
-import { compare, INDEXES, keyAfter, type LsmIndex, type RunKey, timestampOf } from './entries.ts';
+import {
+  compare,
+  IDS,
+  INDEXES,
+  keyAfter,
+  type LsmIndex,
+  type RunKey,
+  timestampOf,
+} from './entries.ts';
 import { type RunSpan, readList, spansOf } from './list.ts';
 import { bloomHash, type FencePointer } from './segment.ts';
 import { SegmentCache } from './segment-cache.ts';
 import { RunStore } from './store.ts';
 
 /**
- * Size of a reader's cache of segments (fence pointers and Bloom filters), enough for 12 million
- * index entries.
+ * Sizes of a reader's caches of segments (fence pointers and Bloom filters), which take 1.4 bytes an
+ * index entry. A search for a random id tests every run, and is ten times slower if their segments
+ * must be read. So the index of ids has a cache of its own, for 190 million entries.
  */
-const SEGMENT_CACHE_BYTES = 16 << 20;
+const SEGMENT_CACHE_BYTES = { ids: 256 << 20, others: 16 << 20 };
 const NO_SPANS: readonly RunSpan[] = [];
 /** Exclusive upper bound of all timestamps. */
 const TIME_END = 2n ** 63n;
@@ -55,14 +64,16 @@ export class RunReader {
   /** Number of entries that the current search still has to skip. */
   #skip = 0;
   readonly #store: RunStore;
-  readonly #cache: SegmentCache;
+  readonly #idSegments: SegmentCache;
+  readonly #otherSegments: SegmentCache;
   /** Cache of the block read last. Keys that are requested together are often in one block. */
   #lastBlock: { readonly blockId: number; readonly block: RunBlock } | null = null;
 
   constructor(database: Database) {
     this.#database = database;
     this.#store = new RunStore(database);
-    this.#cache = new SegmentCache(this.#store, SEGMENT_CACHE_BYTES);
+    this.#idSegments = new SegmentCache(this.#store, SEGMENT_CACHE_BYTES.ids);
+    this.#otherSegments = new SegmentCache(this.#store, SEGMENT_CACHE_BYTES.others);
   }
 
   /** Runs `read` in one transaction, after reloading the list of runs if it has changed. */
@@ -139,8 +150,9 @@ export class RunReader {
   ): void {
     const { keyWords, entryWords } = index;
     const step = reversed ? -1 : 1;
+    const cache = index === IDS ? this.#idSegments : this.#otherSegments;
     for (let key = reversed ? to : from; ; ) {
-      const segment = this.#cache.segment(index, run, key);
+      const segment = cache.segment(index, run, key);
       for (let at = segment.reaching(key); at >= 0 && at < segment.count; at += step) {
         const fence = segment.fence(at);
         const { words, firstAt, lastAt } = fence;
@@ -179,6 +191,7 @@ export class RunReader {
   #load(): void {
     const { runs } = readList(this.#database);
     this.#spans = new Map(INDEXES.map((index) => [index, spansOf(runs[index.name] ?? [])]));
-    this.#cache.keepOnly([...this.#spans.values()].flat().map(({ run }) => run));
+    const current = [...this.#spans.values()].flat().map(({ run }) => run);
+    for (const cache of [this.#idSegments, this.#otherSegments]) cache.keepOnly(current);
   }
 }

@@ -64,10 +64,10 @@ export interface AppliedStateOptions {
   /** Called after the state machine has applied a command entry, with its results. */
   applied(entry: Entry, results: EntryResults): void;
   /**
-   * Called when a batch of applied changes has been written to SQLite, so the state machine may be
-   * ready for more entries.
+   * Called when the state machine may be ready for more entries, because a batch of applied changes
+   * has been written to SQLite, or the filter of ids has caught up.
    */
-  writtenBack(): void;
+  mayBeReady(): void;
   readonly comparison: Pick<ReplicaComparison, 'loaded' | 'applied'>;
   /**
    * Called when the replica stops applying entries because it has found corruption. Not called for
@@ -125,8 +125,8 @@ export class AppliedState implements StateMachine {
   #halt: { readonly index: number; readonly cause: EvenkeelError } | null = null;
   #isWritingBack = false;
   #idsDueMs = 0;
-  /** The value of `idLookUps` when stored ids were last loaded into the filter. */
-  #idLookUpsAtSlice = 0;
+  /** Number of stored ids that are still to be loaded into the filter, for the look-ups so far. */
+  #idsToLoad = 0;
   readonly #writeBackTimer: WriteBackTimer;
   /**
    * The database built from a received snapshot, from when it is complete until it is installed.
@@ -184,11 +184,19 @@ export class AppliedState implements StateMachine {
   /**
    * Whether the state machine may take another entry. False while it is paused, halted by
    * corruption or installing a snapshot, and as backpressure once DIRTY_BYTES_MAX of changes are
-   * not yet written to SQLite.
+   * not yet written to SQLite, or while the filter of ids is behind.
    */
   get ready(): boolean {
     const isHeld = this.isPaused || this.isInstalling || this.isHalted;
-    return !isHeld && this.#machine.dirtyBytes < DIRTY_BYTES_MAX;
+    return !isHeld && !this.#isFilterBehind && this.#machine.dirtyBytes < DIRTY_BYTES_MAX;
+  }
+
+  /**
+   * Whether look-ups have outrun the filling of the filter of ids by more than one slice. Further
+   * entries then wait, because their look-ups would block the event loop for seconds.
+   */
+  get #isFilterBehind(): boolean {
+    return this.#idsToLoad > ID_FILTER_SLICE_IDS.max;
   }
 
   /** Whether a snapshot has been received completely, and is not yet installed. */
@@ -228,8 +236,10 @@ export class AppliedState implements StateMachine {
     const isNew = !this.#machine.initialised;
     this.#options.journal.applying(this.#machine, entry.index, words);
     const missing = this.#machine.missing(words);
-    this.idLookUps += missing.ids.length / 4;
+    const lookUps = missing.ids.length / 4;
+    this.idLookUps += lookUps;
     const results = applyToMachine(this.#machine, this.books, entry, words, missing);
+    if (this.#machine.wantsIds) this.#idsToLoad += lookUps * ID_FILTER_IDS_PER_LOOK_UP;
     this.#options.journal.applied(this.#machine);
     if (isNew) this.#checkSlots(this.#machine);
     this.#env.applied?.(this.#unit, entry, results);
@@ -300,26 +310,30 @@ export class AppliedState implements StateMachine {
    * once per event-loop iteration.
    */
   keepUp(membership: Membership): void {
-    const machine = this.#machine;
     const nowMs = this.#env.clock.monotonicMs();
-    if (this.#idsAreDue(nowMs)) {
-      const wanted = (this.idLookUps - this.#idLookUpsAtSlice) * ID_FILTER_IDS_PER_LOOK_UP;
-      const count = Math.min(Math.max(wanted, ID_FILTER_SLICE_IDS.min), ID_FILTER_SLICE_IDS.max);
-      try {
-        machine.addIds(
-          this.books.idsAfter(machine.idsFilledTo, machine.isProbingIdGap ? 1 : count),
-        );
-      } catch (error) {
-        this.halt(error);
-      }
-      this.#idsDueMs = nowMs + ID_FILTER_SLICE_MS;
-      this.#idLookUpsAtSlice = this.idLookUps;
-    }
+    if (this.#idsAreDue(nowMs)) this.#loadIds(nowMs);
     if (this.#isWriteBackDue(nowMs)) this.writeBatch(membership);
   }
 
   #idsAreDue(nowMs: number): boolean {
-    return this.#machine.wantsIds && !this.isHalted && nowMs >= this.#idsDueMs;
+    if (this.isHalted) return false;
+    return this.#isFilterBehind || (this.#machine.wantsIds && nowMs >= this.#idsDueMs);
+  }
+
+  #loadIds(nowMs: number): void {
+    const machine = this.#machine;
+    const wasBehind = this.#isFilterBehind;
+    const { min, max } = ID_FILTER_SLICE_IDS;
+    const count = machine.isProbingIdGap ? 1 : Math.min(Math.max(this.#idsToLoad, min), max);
+    try {
+      // The filter may have been dropped, or the machine replaced, since the look-ups.
+      if (machine.wantsIds) machine.addIds(this.books.idsAfter(machine.idsFilledTo, count));
+    } catch (error) {
+      this.halt(error);
+    }
+    this.#idsToLoad = machine.wantsIds ? Math.max(0, this.#idsToLoad - count) : 0;
+    this.#idsDueMs = nowMs + ID_FILTER_SLICE_MS;
+    if (wasBehind && !this.#isFilterBehind) this.#options.mayBeReady();
   }
 
   #isWriteBackDue(nowMs: number): boolean {
@@ -365,7 +379,7 @@ export class AppliedState implements StateMachine {
       this.#afterWriteBack?.();
       this.#afterWriteBack = null;
       this.#writeBackTimer.writtenBack(this.#env.clock.monotonicMs());
-      this.#options.writtenBack();
+      this.#options.mayBeReady();
     });
   }
 
