@@ -45,7 +45,7 @@ export function loadState(state: LedgerState, image: BooksImage): void {
     else addEarmark(state, slot);
   }
   const hasIds = !isZero(image.maxTransferId, 0);
-  if (hasIds || image.transferCount > 0) ids.evicted.load(image.maxTransferId);
+  if (hasIds || image.transferCount > 0) ids.evicted.load(image.maxTransferId, image.transferCount);
 }
 
 function loadTimeouts({ timeouts }: LedgerState, rows: Uint32Array): void {

@@ -136,3 +136,12 @@ it('builds the filter again once there is memory, if there was none for its firs
   expect(lookUps).toBeLessThan(20);
   expect(unit.missed()).toEqual([]);
 });
+
+it('sizes a filter of random ids for those that are stored', () => {
+  const left = new EvictedIds(7, { bytesMax: () => 2 ** 30, windowIds: 256 });
+  left.load(wordsOf([2n ** 128n - 1n]), 1_000_000);
+  for (let n = 0; n < 600; n++) left.countCheck(left.mayContain(wordsOf([uuid(n)]), 0));
+  while (left.isProbeNext) left.fill(new Uint32Array(0));
+  left.fill(wordsOf([5n]));
+  expect(left.bytes).toBe(4_000_000);
+});

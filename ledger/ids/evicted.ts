@@ -67,6 +67,8 @@ export class EvictedIds {
   readonly #max = new Uint32Array(4);
   readonly #gaps = new IdGaps();
   #some = false;
+  /** About how many ids are on disk. */
+  #count = 0;
   #range: RangeFilter | null = null;
   /**
    * The Bloom filter that replaces the current one (`#range`) when the next ids are loaded from
@@ -103,10 +105,11 @@ export class EvictedIds {
   }
 
   /**
-   * Records at start-up that there are transfers on disk that are not in memory, with ids up to
-   * `max`.
+   * Records at start-up that there are about `count` transfers on disk that are not in memory, with ids
+   * up to `max`.
    */
-  load(max: Uint32Array): void {
+  load(max: Uint32Array, count = 0): void {
+    this.#count = count;
     copy(max, 0, this.#max, 0);
     this.#some = true;
   }
@@ -125,6 +128,7 @@ export class EvictedIds {
       copy(id, at, this.#max, 0);
     } else this.#gaps.split(id, at);
     this.#some = true;
+    this.#count += 1;
     if (this.#range !== null && isIn(this.#range, id, at)) this.#range.filter.add(id, at);
   }
 
@@ -236,7 +240,9 @@ export class EvictedIds {
       const isSpent = range.filter.needsRebuild || (range.filter.isOverfull && isMuchWider);
       if (had <= least && greatest <= hadTo && !isSpent) return;
     }
-    const filter = new IdFilter(this.#hashSeed, this.#options.bytesMax);
+    // A filter for all ids leaves room for as many again. How many a narrower range has is not known.
+    const expectedIds = from === 0n && to === ID_MAX ? 2 * this.#count : 0;
+    const filter = new IdFilter(this.#hashSeed, this.#options.bytesMax, expectedIds);
     this.#planned = { filter, from: wordsOf(from), to: wordsOf(to), filledTo: wordsOf(from) };
     this.#fills = FILLS_A_PROBE;
   }

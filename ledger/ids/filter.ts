@@ -9,7 +9,7 @@ const BLOCK_WORDS = 8;
 const BLOCK_BYTES = BLOCK_WORDS * Uint32Array.BYTES_PER_ELEMENT;
 const BITS_PER_ID = 16;
 const IDS_PER_BLOCK = (BLOCK_BYTES * 8) / BITS_PER_ID;
-const FIRST_LAYER_BYTES = 64 * 1_024;
+const FIRST_LAYER_BYTES_MIN = 64 * 1_024;
 /**
  * Size ratio between consecutive layers of the Bloom filter. It keeps the layers few, and the
  * initial memory small.
@@ -39,6 +39,7 @@ const SALTS = Uint32Array.of(
 export class IdFilter {
   readonly #seed: number;
   readonly #bytesMax: () => number;
+  readonly #firstLayerBytes: number;
   /** The Bloom filter's layers, oldest first. New ids go into the last. */
   readonly #layers: Uint32Array[] = [];
   /** Number of ids that the last layer can still take before the filter tries to grow. */
@@ -51,7 +52,9 @@ export class IdFilter {
    */
   #blind = false;
 
-  constructor(hashSeed: number, bytesMax: () => number) {
+  /** The first layer has room for `expectedIds`, because each further one costs every query a cache miss. */
+  constructor(hashSeed: number, bytesMax: () => number, expectedIds = 0) {
+    this.#firstLayerBytes = Math.max(FIRST_LAYER_BYTES_MIN, (expectedIds * BITS_PER_ID) / 8);
     this.#seed = hashSeed | 0;
     this.#bytesMax = bytesMax;
   }
@@ -104,7 +107,7 @@ export class IdFilter {
     const lastBytes = this.#layers.at(-1)?.byteLength ?? 0;
     const allowed = (this.#bytesMax() - this.#bytes) * LAYER_SHARE_MAX;
     const blocks = Math.floor(
-      Math.min(lastBytes * GROWTH || FIRST_LAYER_BYTES, allowed) / BLOCK_BYTES,
+      Math.min(lastBytes * GROWTH || this.#firstLayerBytes, allowed) / BLOCK_BYTES,
     );
     // A smaller layer would overfill sooner than the last one, so keep that instead.
     this.#isOverfull = blocks * BLOCK_BYTES < Math.max(lastBytes, BLOCK_BYTES);

@@ -45,6 +45,6 @@ it('soon stops looking up random ids on disk after a restart, and still finds ea
   });
   expect(lookUps[0]).toBeGreaterThan(BATCH / 2);
   // At the slowest pace of filling, the filter would take 30 slices of 20 ms.
-  expect(lookUps.at(-1)).toBeLessThan(BATCH / 20);
+  expect(Math.max(...lookUps.slice(1))).toBeLessThan(BATCH / 20);
   expect(book(history[0]!)).toEqual(new Set([TransferStatus.exists]));
 });
