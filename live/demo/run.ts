@@ -1,6 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { EvenkeelClient } from '../../client/index.ts';
-import { EVEN_UNITS } from '../../tools/init/unit-flags.ts';
 import { readCluster } from '../../tools/local/cluster-folder.ts';
 import type { BookRow } from '../../tools/migrate/book/book.ts';
 import { compareBalances } from '../../tools/migrate/replay/balances.ts';
@@ -66,6 +65,8 @@ export interface DemoOutcome {
   readonly debitsEqualCredits: boolean;
 }
 
+/** A new folder gets even units, so that transfers between units show. */
+const EVEN_UNITS = 4;
 /**
  * Id of the server whose web console the demo links to. It is in the remote zone, which leads
  * nothing and is never killed, so the console is always available.
@@ -87,7 +88,7 @@ const clock: PacerClock = { nowMs: () => performance.now(), sleep: (ms) => sleep
 export function runDemo(options: DemoOptions): Promise<DemoOutcome> {
   const { rows, dataDir, command, progress, signal } = options;
   progress.step(`starting three zones in ${dataDir}`);
-  const { units, spareUnits = 0 } = readCluster(dataDir) ?? EVEN_UNITS;
+  const { units, spareUnits = 0 } = readCluster(dataDir) ?? { units: EVEN_UNITS };
   const servers = { dataDir, units, spareUnits, zones: 3, command } as const;
   const onWait = (text: string) => progress.update(text);
   return withCluster({ ...servers, consoles: true, onWait, signal }, async (cluster) => {

@@ -1,6 +1,5 @@
 // The auditor names a period and a time, and a bank that has all keys dates its records as it likes.
 import { expect, it } from 'vitest';
-import { spreadAccountId } from '../../../client/index.ts';
 import type { BundleRequest } from '../../../ledger/audit/bundle/request.ts';
 import {
   parseMoment,
@@ -140,7 +139,7 @@ it('all books need every account, and not just a proof of some', async () => {
 });
 
 it('the papers keep apart the parts of a spread account that differ in their code', async () => {
-  const [slots, spread] = [slotsOf(9n), spreadAccountId(7n)];
+  const [slots, spread] = [slotsOf(9n), ((2n ** 64n - 2n) << 64n) | 7n];
   const units = [new MadeUpUnit(1, slots), new MadeUpUnit(2, slots)];
   for (const [i, unit] of units.entries()) {
     const payer = [1n, 9n][i]!;
