@@ -449,3 +449,21 @@ describe('books of release 0.4.0', async () => {
     expect(await refusal(old.to(10))).toBe('release_too_old');
   });
 });
+
+it('takes an instalment that was paid early from the last ones, so that none is late', async () => {
+  const { institution, loan, send, to } = await lent({ ...LATE, early: 'last' });
+  await to(3);
+  expect(institution.version).toBe(3);
+  await repay(loan, { id: id(), amount: 1_012_00n, paysIn: true });
+  expect(institution.version).toBe(4);
+  await to(7);
+  expect(await readSchedule(loan)).toMatchObject({ due: 0n, daysPastDue: 0, lateCharges: 0n });
+  await to(8);
+  await send(1_008_00n);
+  await to(12);
+  await send(1_004_00n);
+  await to(15);
+  const { payOff, lateCharges } = await readSchedule(loan);
+  // The early day has saved about 1.00 of interest.
+  expect([payOff, lateCharges, (await standingOf(loan)).current]).toEqual([0n, 0n, 1_01n]);
+});

@@ -75,8 +75,10 @@ const EVEN = 0x40;
  * - 2: revised amortization rules, deposits, year-end closing and loan servicing.
  * - 3: revised rules for late charges and changes of terms, overdrafts, and renewing or imported
  *   deposits.
+ * - 4: overdrafts that are past due or written off, value dates, imported current accounts, and
+ *   prepayments that cover an overdue instalment.
  */
-export const BOOKS_VERSION = 3;
+export const BOOKS_VERSION = 4;
 
 export function pageKey(ledger: number, page: Day): bigint {
   return (BigInt(ledger) << 32n) | BigInt(page);

@@ -72,7 +72,8 @@ function shortIdsOf(ledger: number): readonly bigint[] {
     const counted = Array.from({ length: COUNT_MAX }, (_, count) =>
       ['the opening', 'terms', 'the chart', 'the year end'].map((what) => `${what} after ${count}`),
     );
-    ids = ['the opening', 'the guard', 'version 1', 'version 2', 'version 3', ...counted.flat()]
+    const versions = [1, 2, 3, 4].map((version) => `version ${version}`);
+    ids = ['the opening', 'the guard', ...versions, ...counted.flat()]
       .map((name) => derivedId(0, `${name} of ledger ${ledger}`, 0))
       .filter((id) => id < SHORT_ID_END);
     shortIds.set(ledger, ids);

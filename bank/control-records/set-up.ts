@@ -29,19 +29,14 @@ export interface SetUp {
   readonly isFixed: boolean;
   readonly timeZone: string;
   /**
-   * Version of the bank's stored data, from 0 to 3. It decides which features and loan rules apply.
+   * Version of the bank's stored data, from 0 to 4. It decides which features and loan rules apply.
    */
   readonly version: number;
   /**
-   * The transfer that recorded the upgrade of the bank's stored data to version 2, if any. It
-   * determines the day from which that version's loan rules apply.
+   * The transfers that recorded the upgrades of the bank's stored data to versions 2, 3 and 4, if
+   * any. Each determines the day from which its version's loan rules apply.
    */
-  readonly revision: Transfer | undefined;
-  /**
-   * The transfer that recorded the upgrade of the bank's stored data to version 3, if any. It
-   * determines the day from which that version's loan rules apply.
-   */
-  readonly amendment: Transfer | undefined;
+  readonly upgrades: readonly (Transfer | undefined)[];
   /** All product terms ever entered, in booking order. */
   readonly entered: readonly EnteredTerms[];
   /**
@@ -103,8 +98,7 @@ export function setUpOf(rows: readonly Transfer[]): SetUp {
     isFixed: userData128 !== 0n,
     timeZone: timeZoneOf(page),
     version: page.findLast(({ code }) => code === TransferCode.version)?.userData32 ?? 0,
-    revision: entryOfVersion(2),
-    amendment: entryOfVersion(3),
+    upgrades: [2, 3, 4].map(entryOfVersion),
     entered: entered.filter(({ terms }) => terms.product !== GUARD_PRODUCT),
     deposits: new Map(
       entered

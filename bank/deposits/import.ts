@@ -15,7 +15,7 @@ import { staleDay } from '../institution/calendar.ts';
 import type { BankState, Institution } from '../institution/institution.ts';
 import { assertAgainst, stateAsOf } from '../institution/migration.ts';
 import { createCoded } from '../institution/own-accounts.ts';
-import { needVersion3 } from '../institution/version.ts';
+import { needVersion } from '../institution/version.ts';
 import { EXACT_UNIT } from '../interest/accrual.ts';
 import { userDataOf } from '../loans/charged.ts';
 import { termsToOpenWith } from '../loans/open.ts';
@@ -128,7 +128,7 @@ export async function importDeposits(
   if (isDryRun || first === undefined) return results;
   const stale = staleDay(institution, present.today, 'an import', 0);
   if (stale !== null) throw stale;
-  await needVersion3(institution);
+  await needVersion(institution, 3);
   await createCoded(institution, [['migration', against]]);
   if (key !== undefined && begunOn === undefined)
     await recordImportDay(institution, key, first.asOf ?? present.today);

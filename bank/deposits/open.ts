@@ -8,7 +8,7 @@ import { assertOpen } from '../customers/closed.ts';
 import { assertParty, currentIdsOf, idsTaken, loadCurrent } from '../customers/current.ts';
 import { businessDay } from '../institution/calendar.ts';
 import type { Institution } from '../institution/institution.ts';
-import { needVersion3 } from '../institution/version.ts';
+import { needVersion } from '../institution/version.ts';
 import { tierOf } from '../interest/deposit-interest.ts';
 import { RENEWALS, type Renewal } from '../interest/deposit-term.ts';
 import { RATE_MAX, type Terms, termsOn } from '../interest/terms.ts';
@@ -92,7 +92,7 @@ export async function openDeposit(
       'until',
       `${formatDay(maturity)} has come, and nothing was paid in; open another deposit`,
     );
-  await (request.renew ? needVersion3(institution) : institution.fixFirstDay());
+  await (request.renew ? needVersion(institution, 3) : institution.fixFirstDay());
   const deposit = await createDeposit(planned, request);
   const [from, to] = [deposit.account('current'), deposit.account('principal')];
   const paid = () =>

@@ -12,7 +12,7 @@ import type { Day } from '../basics/dates.ts';
 import { BankError, hiddenCode, reasonOf, refused } from '../basics/error.ts';
 import { inParallel } from '../basics/in-parallel.ts';
 import type { BankState } from '../institution/institution.ts';
-import { enterVersion3, termsNeedV3 } from '../institution/version.ts';
+import { enterVersion, termsNeedV3 } from '../institution/version.ts';
 import { isLoanRefusal } from '../loans/charge.ts';
 import { createMemoAccounts, missingMemoAccounts } from '../loans/claim.ts';
 import type { Loan } from '../loans/loan.ts';
@@ -33,6 +33,7 @@ import { completeHistories, lastDayOf, readNewestEvents } from './history.ts';
 import { accountIn, amortizationOn, isCurrent, type LoanState, readLoan } from './loan-state.ts';
 import { ACCOUNTS_AT_ONCE, onTimeMoneyOf } from './on-time.ts';
 import { memoTransfer } from './postings.ts';
+import { switchForPrepayments } from './rule-switch.ts';
 import { type LoanSettlement, settle } from './settle.ts';
 
 /**
@@ -56,8 +57,9 @@ const WHAT = 'the collection';
  */
 export async function collect(loans: readonly Loan[], day: Day): Promise<CollectResult[]> {
   const states = await readLoans(loans);
-  if (states.some(needsRulesV3) && (await enterVersion3(loans[0]!.institution)))
+  if (states.some(needsRulesV3) && (await enterVersion(loans[0]!.institution, 3)))
     return collect(loans, day);
+  for (const state of states) if (await switchForPrepayments(state)) return collect(loans, day);
   const collected = await book(states, async (state) =>
     collectionOf(state, day, await collectionLimit(state, day)),
   );
@@ -72,7 +74,7 @@ export async function collectOnTime(loans: readonly Loan[], day: Day): Promise<C
   const states = await readLoans(loans);
   const money = await onTimeMoneyOf(states, day);
   const isV3 = hasRulesV3(states[0]!);
-  if (money.size > 0 && !isV3 && (await enterVersion3(loans[0]!.institution)))
+  if (money.size > 0 && !isV3 && (await enterVersion(loans[0]!.institution, 3)))
     return collectOnTime(loans, day);
   return book(states, async (state) => {
     // After a conflict, another process or a repayment may have taken the money.

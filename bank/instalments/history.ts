@@ -118,6 +118,7 @@ export function replay(
     checkpoint: resumed?.checkpoint,
     rulesV2From: present.rulesV2From,
     rulesV3From: present.rulesV3From,
+    rulesV4From: present.rulesV4From,
     futureTerms: inForce
       .filter(isAhead)
       .flatMap(({ change }) => change ?? [])

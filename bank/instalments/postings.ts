@@ -108,7 +108,7 @@ export function postingsSince(
 
 /**
  * Returns the transfers for one debt (fees, interest or principal) between the totals `was` and
- * `is`: money reallocated from late charges, payments and write-offs. Some may be of 0.
+ * `is`: reallocated money, payments and write-offs. Some may be of 0.
  */
 function debtPostings(loan: Loan, debt: Debt, was: LoanTotals, is: LoanTotals, valueDay: Day) {
   const { loss, payment, returned } = TransferCode;

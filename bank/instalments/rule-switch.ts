@@ -2,15 +2,15 @@
 // because the switch locks out programs of earlier releases.
 import { isDeepStrictEqual } from 'node:util';
 import {
-  enterVersion3,
+  enterVersion,
+  needVersion,
   needVersion2,
-  needVersion3,
   switchToRulesV2,
   termsNeedV3,
 } from '../institution/version.ts';
 import { hasRulesV3, type RuleDates } from '../schedule/rule-versions.ts';
 import type { NewLoanEvent } from './events.ts';
-import { amortizationWith, eventsWith, type LoanState } from './loan-state.ts';
+import { amortizationOn, amortizationWith, eventsWith, type LoanState } from './loan-state.ts';
 
 /**
  * The minimum version of the bank's stored format that a command on a loan needs. The bank is
@@ -36,11 +36,27 @@ export interface NeededVersions {
  */
 export async function switchRules(state: LoanState, order: NeededVersions, event: NewLoanEvent) {
   const { institution } = state.history.loan;
-  if (order.needsVersion3 && !hasRulesV3(state)) await needVersion3(institution);
+  if (order.needsVersion3 && !hasRulesV3(state)) await needVersion(institution, 3);
   else if (order.needsVersion2 && institution.version < 2) await needVersion2(institution);
   else if (v2Matters(state, event)) await switchToRulesV2(institution);
-  else return v3Matters(state, event) && enterVersion3(institution);
+  else if (await switchForPrepayments(state, event)) return true;
+  else return v3Matters(state, event) && enterVersion(institution, 3);
   return true;
+}
+
+/**
+ * Switches the bank to version 4 of its loan rules if the loan has prepaid its last instalments, or
+ * will have after `event`, because only that version takes such money for an overdue instalment.
+ * Returns true after a switch.
+ */
+export async function switchForPrepayments(
+  state: LoanState,
+  event?: NewLoanEvent,
+): Promise<boolean> {
+  const { loan, agreement } = state.history;
+  if (Number.isFinite(state.rulesV4From) || agreement.early !== 'last') return false;
+  const { schedule } = event ? amortizationWith(state, event) : amortizationOn(state, state.today);
+  return schedule.prepaid.principal > 0n && enterVersion(loan.institution, 4);
 }
 
 /**

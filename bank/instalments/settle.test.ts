@@ -48,7 +48,7 @@ class Books {
     const contract = { product: 1, margin: 0, dueDate: 0, firstDay: START, number: 1 };
     this.loan = new Loan(institution, 7n, { ...contract, instalments: timingIn(agreement, false) });
     this.#agreement = agreement;
-    this.present = { terms, rulesV2From: 0, rulesV3From: 0, backdated: [] };
+    this.present = { terms, rulesV2From: 0, rulesV3From: 0, rulesV4From: 0, backdated: [] };
   }
 
   of(name: Parameters<Loan['account']>[0] | keyof typeof OWN): bigint {

@@ -145,12 +145,13 @@ function netDebit(transfers: readonly NewTransfer[], account: bigint): bigint {
  * without a new event, such as an instalment that fell due or a late fee.
  */
 function advanceToToday(state: LoanState, amortization: Amortization): boolean {
-  const [{ nextDue, capitalised }, shifted] = [amortization, amortization.reallocated.fees];
+  const { nextDue, capitalised, due } = amortization;
   amortization.advanceTo(state.today);
   const isBehind =
     amortization.nextDue !== nextDue ||
     amortization.capitalised !== capitalised ||
-    amortization.reallocated.fees !== shifted ||
+    // Without an event, only a reallocation lowers what is due.
+    amortization.due < due ||
     amortization.lateFeesDue > 0n ||
     rateToRecord(state, state.history.events, amortization) !== undefined;
   return isBehind && amortization.payOff > 0n;

@@ -288,9 +288,10 @@ export class Institution {
       version
         ? this.#inForceFrom(Number(version.userData128), version.timestamp, today)
         : Number.POSITIVE_INFINITY;
-    const [v2, v3] = [await dayOf(setUp.revision), await dayOf(setUp.amendment)];
-    const dates = { rulesV2From: v2, rulesV3From: v3, revisedOn: v2, amendedOn: v3 };
-    const present = { today, ...termsInForce(setUp.entered, inForce), ...dates };
+    const [v2, v3, v4] = (await Promise.all(setUp.upgrades.map(dayOf))) as [Day, Day, Day];
+    const dates = { rulesV2From: v2, rulesV3From: v3, rulesV4From: v4 };
+    const aliases = { revisedOn: v2, amendedOn: v3 };
+    const present = { today, ...termsInForce(setUp.entered, inForce), ...dates, ...aliases };
     this.#present = { present, setUp };
     return present;
   }

@@ -17,7 +17,7 @@ import { assertUnitsAnswer, Institution } from './institution.ts';
 import { changesOf, differences, type FieldChange } from './left-out.ts';
 import { assertNoneImported } from './migration.ts';
 import { createCoded, createInstitution } from './own-accounts.ts';
-import { enterV3ForTerms, enterVersion2, requireVersion3, switchToRulesV2 } from './version.ts';
+import { enterV3ForTerms, enterVersion2, requireVersion, switchToRulesV2 } from './version.ts';
 
 export interface OpenedInstitution {
   readonly institution: Institution;
@@ -160,7 +160,7 @@ async function addTerms(
     // added later.
     const all = [...setUp.entered.map(({ terms }) => terms), ...added];
     if (added.some(({ deposit }) => deposit?.penalty) || gainsTaxCode(all))
-      await requireVersion3(institution);
+      await requireVersion(institution, 3);
     await createCoded(
       institution,
       codes.flatMap(([role, code]) => (role === 'deposit' ? [] : [[role, code] as const])),

@@ -18,10 +18,13 @@ import type { BankState, Institution } from './institution.ts';
 import { createLaterAccounts } from './own-accounts.ts';
 
 /**
- * The cluster's feature version from which all servers support version 3 of a bank's stored format.
- * No bank is upgraded to it earlier.
+ * For versions 3 and 4 of a bank's stored format, the cluster's feature version from which all
+ * servers support it. No bank is upgraded earlier.
  */
-const CLUSTER_VERSION_FOR_3 = 26;
+const CLUSTER_VERSIONS = { 3: 26, 4: 27 } as const;
+
+/** A version of a bank's stored format that must wait until all servers support it. */
+type GatedVersion = keyof typeof CLUSTER_VERSIONS;
 
 /**
  * Prepares a bank for several loans per borrower (numbered loans), which includes all instalment
@@ -106,44 +109,51 @@ export async function enterVersion2(institution: Institution): Promise<void> {
 }
 
 /**
- * Upgrades the bank's stored format to version 3, which locks out release 0.4.0, and makes its
- * first business day final. Call it before booking anything that that release would overlook.
- * Throws `release_too_old` until all servers are upgraded.
+ * Upgrades the bank's stored format to `version`, and makes its first business day final. Call it
+ * before booking anything that earlier releases would overlook. Throws `release_too_old` until all
+ * servers are upgraded.
  */
-export async function needVersion3(institution: Institution): Promise<void> {
-  await requireVersion3(institution);
+export async function needVersion(institution: Institution, version: GatedVersion): Promise<void> {
+  await requireVersion(institution, version);
   await institution.fixFirstDay();
 }
 
 /**
- * Upgrades the bank's stored format to version 3, or throws `release_too_old` until all servers are
+ * Upgrades the bank's stored format to `version`, or throws `release_too_old` until all servers are
  * upgraded. The bank's first business day can still be corrected afterwards.
  */
-export async function requireVersion3(institution: Institution): Promise<void> {
-  if (!(await enterVersion3(institution)))
+export async function requireVersion(
+  institution: Institution,
+  version: GatedVersion,
+): Promise<void> {
+  if (!(await enterVersion(institution, version)))
     throw new BankError(
       'release_too_old',
-      `institution: this needs cluster version ${CLUSTER_VERSION_FOR_3}; upgrade all servers first`,
+      `institution: this needs cluster version ${CLUSTER_VERSIONS[version]}; upgrade all servers first`,
     );
 }
 
 /**
- * Upgrades the bank's stored format and loan rules to version 3 from the open day on, which locks
- * out release 0.4.0. Returns false, and changes nothing, while the cluster may still have servers
- * of that release.
+ * Upgrades the bank's stored format and loan rules to `version` from the open day on. Version 3
+ * locks out release 0.4.0, and version 4 release 0.5.0. Returns false, and changes nothing, while
+ * the cluster may still have servers of that release.
  */
-export async function enterVersion3(institution: Institution): Promise<boolean> {
-  if (institution.version >= 3) return true;
-  if (!(await mayEnterVersion3(institution))) return false;
-  await enterVersion2(institution);
+export async function enterVersion(
+  institution: Institution,
+  version: GatedVersion,
+): Promise<boolean> {
+  if (institution.version >= version) return true;
+  if (!(await mayEnter(institution, version))) return false;
+  await (version === 3 ? enterVersion2(institution) : enterVersion(institution, 3));
   const { today } = await institution.present();
-  await institution.controlRecords.enter(0, 'version 3', [versionEntry(3, today)]);
+  await institution.controlRecords.enter(0, `version ${version}`, [versionEntry(version, today)]);
   await institution.present();
   return true;
 }
 
-async function mayEnterVersion3({ client }: Institution): Promise<boolean> {
-  return (await client.topology()).units.some((one) => one.ruleVersion >= CLUSTER_VERSION_FOR_3);
+async function mayEnter({ client }: Institution, version: GatedVersion): Promise<boolean> {
+  const { units } = await client.topology();
+  return units.some(({ ruleVersion }) => ruleVersion >= CLUSTER_VERSIONS[version]);
 }
 
 /**
@@ -154,7 +164,7 @@ export async function asIfV3<Read extends BankState>(
   institution: Institution,
   read: Read,
 ): Promise<Read> {
-  const isComing = !hasRulesV3(read) && (await mayEnterVersion3(institution));
+  const isComing = !hasRulesV3(read) && (await mayEnter(institution, 3));
   return isComing ? { ...read, rulesV3From: read.today } : read;
 }
 
@@ -175,5 +185,5 @@ export function termsNeedV3({ terms, today }: BankState): boolean {
  */
 export async function enterV3ForTerms(institution: Institution): Promise<void> {
   if (institution.version === 0 || institution.version >= 3) return;
-  if (termsNeedV3(await institution.present())) await enterVersion3(institution);
+  if (termsNeedV3(await institution.present())) await enterVersion(institution, 3);
 }

@@ -3,7 +3,7 @@ import { formatId, type NewTransfer, TransferFlag } from '../../client/index.ts'
 import { TransferCode } from '../basics/chart.ts';
 import { BankError } from '../basics/error.ts';
 import { findRow } from '../basics/find-row.ts';
-import { needVersion2, needVersion3 } from '../institution/version.ts';
+import { needVersion, needVersion2 } from '../institution/version.ts';
 import { DEBTS } from '../interest/terms.ts';
 import { type BookingDraft, bookDraft, type LineState } from './draft.ts';
 import { receiptOf } from './draw.ts';
@@ -139,7 +139,7 @@ export function refundOnLine(loan: Loan, refund: FeeRefund): Promise<AmountRecei
     }
     const amount = amountToRefund(loan, refund, paid < 0n ? 0n : paid);
     if (amount instanceof BankError) return amount;
-    await needVersion3(institution);
+    await needVersion(institution, 3);
     return refundTransfers(loan, amount).map((one) => ({ ...one, userData128: refund.id }));
   };
   const head = headOfRefund(loan, refund);

@@ -18,7 +18,7 @@ import { assertParty, findCurrent, idsTaken } from '../customers/current.ts';
 import { businessDay } from '../institution/calendar.ts';
 import { BANK_CHART, chartOf, OVERDRAFT_CODES } from '../institution/chart.ts';
 import type { BankState, Institution } from '../institution/institution.ts';
-import { needVersion3 } from '../institution/version.ts';
+import { needVersion } from '../institution/version.ts';
 import { termsOn } from '../interest/terms.ts';
 import { assertAmount, idUsed, isWithinLimits } from '../loans/loan.ts';
 import { termsToOpenWith } from '../loans/open.ts';
@@ -122,7 +122,7 @@ async function book(institution: Institution, request: NewOverdraft): Promise<bo
   if (limit === funds.limit && product === null && id === undefined) return false;
   assertOpen('customer', account);
   const change = await checkedChange(institution, funds, limit);
-  if (product !== null) await assertCharted(institution).then(() => needVersion3(institution));
+  if (product !== null) await assertCharted(institution).then(() => needVersion(institution, 3));
   if (lender === undefined) await createLender(institution, account);
   if (product !== null) {
     const made = Overdraft.newAccount(institution, account.id, product, present.today);

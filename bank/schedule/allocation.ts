@@ -36,10 +36,35 @@ export function allocatePayment(loan: AmortizationState, amount: bigint): Debts 
  * it, so that those charges cause no new arrears. The charges are owed again.
  */
 export function reclaimLateCharges(loan: AmortizationState): void {
-  const [amount, before] = [loan.fees.reclaim(loan.due), { ...loan.paid }];
+  reallocate(loan, 'fees', loan.fees.reclaim(loan.due));
+}
+
+/**
+ * Takes back money that has prepaid the last instalments, and pays overdue instalments with it. So
+ * a borrower who has paid all that the schedule has asked for so far is never in arrears.
+ */
+export function reclaimPrepayments(loan: AmortizationState): void {
+  const { schedule } = loan;
+  if (schedule.agreement.early !== 'last') return;
+  const amount = min(loan.due, schedule.prepaid.principal);
+  // Prepayments fill the instalments from the end, so the earliest one has the newest money.
+  for (let index = schedule.next, left = amount; left > 0n; index += 1) {
+    const taken = min(left, schedule.rows.paidOn(index).principal);
+    if (taken === 0n) continue;
+    schedule.rows.at(index).paid.principal -= taken;
+    schedule.lastOpen = Math.max(schedule.lastOpen, index);
+    left -= taken;
+  }
+  schedule.prepaid.principal -= amount;
+  reallocate(loan, 'principal', amount);
+}
+
+/** Makes `amount` of a paid debt owed again, and pays the due instalments with that money. */
+function reallocate(loan: AmortizationState, from: Debt, amount: bigint): void {
   if (amount === 0n) return;
-  loan.owed.fees += amount;
-  loan.paid.fees -= amount;
+  const before = { ...loan.paid };
+  loan.owed[from] += amount;
+  loan.paid[from] -= amount;
   payDue(loan, amount);
   capSuspended(loan);
   for (const debt of DEBTS) loan.reallocated[debt] += loan.paid[debt] - before[debt];

@@ -28,8 +28,8 @@ export abstract class AmortizationState {
    */
   readonly writtenOffSuspense: Earnings = { fees: 0n, interest: 0n };
   /**
-   * Net change of each debt's repaid total (`paid`) from moving money that had paid late charges to
-   * overdue instalments.
+   * Net change of each debt's repaid total (`paid`) from moving money that had paid late charges, or
+   * prepaid the last instalments, to overdue instalments.
    */
   readonly reallocated = noDebts();
   /** Total of overdue interest that reschedulings have added to the principal. */

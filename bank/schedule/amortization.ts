@@ -2,7 +2,7 @@ import { min, sum } from '../basics/bigint.ts';
 import type { Day } from '../basics/dates.ts';
 import { DEBTS, type Debts } from '../interest/terms.ts';
 import type { Agreement, DatedRate } from './agreement.ts';
-import { allocatePayment, payDue, reclaimLateCharges } from './allocation.ts';
+import { allocatePayment, payDue, reclaimLateCharges, reclaimPrepayments } from './allocation.ts';
 import { AmortizationState } from './amortization-state.ts';
 import { type Change, isRescheduling } from './change.ts';
 import type { FeeRelief, FeeShare } from './fees.ts';
@@ -43,12 +43,13 @@ export class Amortization extends AmortizationState {
     rates: readonly DatedRate[],
     day: Day,
     principal: bigint,
-    { checkpoint, rulesV2From = 0, rulesV3From = 0, futureTerms = [], imported }: StartOptions = {},
+    { checkpoint, futureTerms = [], imported, ...ruleDates }: StartOptions = {},
   ) {
     super(agreement, day, principal, checkpoint?.carried ?? 0n);
+    const { rulesV2From = 0, rulesV3From = 0, rulesV4From = 0 } = ruleDates;
     // Imports came with version 2 of the loan rules, so version 1 never applies to an imported
     // loan.
-    this.#ruleDates = { rulesV2From: imported ? 0 : rulesV2From, rulesV3From };
+    this.#ruleDates = { rulesV2From: imported ? 0 : rulesV2From, rulesV3From, rulesV4From };
     // When resuming from a saved state, treat a rate that begins on that day as a future one,
     // because the saved instalment size does not reflect it yet.
     const last = checkpoint === undefined ? day : day - 1;
@@ -123,6 +124,7 @@ export class Amortization extends AmortizationState {
   advanceTo(day: Day): void {
     while (this.day < day) {
       this.#beginRates();
+      if (this.unpaidSince !== null && this.rules.prepaymentsReclaimed) reclaimPrepayments(this);
       if (this.rules.lateChargesReclaimed && this.unpaidSince !== null) reclaimLateCharges(this);
       const due = this.nextDue;
       const to = Math.min(day, due, this.#nextChangeDay());

@@ -139,10 +139,7 @@ const ways = fc.array(fc.tuple(fc.constantFrom(0, 0, 1, 3, 20), fc.boolean()), {
   maxLength: 9,
 });
 
-/**
- * With `last`, a repayment is an extra one unless something is due. So it comes on the due day, or
- * never.
- */
+/** With `last`, money that waits on the account is taken on top of an early repayment. So the ways don't mix. */
 function sentFor(
   { agreement }: Loan,
   asked: ReturnType<typeof askedOf>,
@@ -151,8 +148,7 @@ function sentFor(
 ): Sent[] {
   return asked.map(({ due, amount }, i) => {
     const isRepayment = ways[agreement.early === 'last' ? 0 : i]![1];
-    const daysEarly = isRepayment && agreement.early === 'last' ? 0 : ways[i]![0];
-    return { day: Math.max(first, due - daysEarly), amount, isRepayment };
+    return { day: Math.max(first, due - ways[i]![0]), amount, isRepayment };
   });
 }
 

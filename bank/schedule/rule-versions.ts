@@ -1,5 +1,5 @@
 // A loan is recomputed from its first day on every read, so each past day must keep the rules by
-// which it was booked: version 1 (release 0.3.0), version 2 (release 0.4.0) or version 3.
+// which it was booked: version 1 (release 0.3.0), 2 (release 0.4.0), 3 (release 0.5.0) or 4.
 import type { Day } from '../basics/dates.ts';
 
 /**
@@ -17,6 +17,11 @@ export interface RuleDates {
    * rescheduling. Infinity if the bank has not switched yet.
    */
   readonly rulesV3From: Day;
+  /**
+   * First day of version 4 of the rules, which changes prepayments and overdrafts. Infinity if the
+   * bank has not switched yet.
+   */
+  readonly rulesV4From: Day;
 }
 
 /**
@@ -51,6 +56,11 @@ export interface DayRules {
   /** Version 3: a lower interest rate raises no instalment, except possibly the last. */
   readonly rateCutNeverRaises: boolean;
   /**
+   * Version 4: money that has prepaid the last instalments is reallocated to an instalment that
+   * becomes overdue.
+   */
+  readonly prepaymentsReclaimed: boolean;
+  /**
    * The next day on which the rules for accrual change. A computation that advances over many days
    * must stop there and get new rules. Infinity if none.
    */
@@ -76,13 +86,13 @@ export interface V3Bookings {
 
 /**
  * Returns the rules for computing a loan on `day`, given the days on which the bank switched to
- * versions 2 and 3. No other code compares a day with those dates.
+ * versions 2 to 4. No other code in this folder compares a day with those dates.
  * A switch happens in the middle of its day, so that day's payments may have been booked before it.
  * Rules for payments therefore begin on the next day, or for version 3 with the first event booked
  * under it.
  */
 export function rulesOn(
-  { rulesV2From, rulesV3From }: RuleDates,
+  { rulesV2From, rulesV3From, rulesV4From }: RuleDates,
   day: Day,
   { hasEvent = false, hasTerms = false }: V3Bookings = {},
 ): DayRules {
@@ -94,7 +104,8 @@ export function rulesOn(
     lateChargesReclaimed: day >= rulesV3From,
     newTermsKeepPrepayments: isAfterV3Switch,
     rateCutNeverRaises: day >= rulesV3From || hasTerms,
-    expiresOn: day < rulesV3From ? rulesV3From : Number.POSITIVE_INFINITY,
+    prepaymentsReclaimed: day >= rulesV4From,
+    expiresOn: [rulesV3From, rulesV4From].find((from) => from > day) ?? Number.POSITIVE_INFINITY,
   };
 }
 

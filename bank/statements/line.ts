@@ -77,8 +77,8 @@ const LABELS: Readonly<Record<number, Readonly<Record<number, string>>>> = {
   [TransferCode.feeRefunded]: { [feesDue]: 'Fee refunded' },
   [TransferCode.shifted]: {
     [feesDue]: 'Late charges owed again',
-    [interestDue]: 'Paid in place of late charges',
-    [principal]: 'Paid in place of late charges',
+    [interestDue]: 'Reallocated to an overdue instalment',
+    [principal]: 'Reallocated to an overdue instalment',
   },
   [TransferCode.capitalised]: { [principal]: 'Interest added to the principal' },
   [TransferCode.lateCharge]: { [feesDue]: 'Late fee and penalty interest' },

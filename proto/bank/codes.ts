@@ -258,7 +258,8 @@ export const TransferCode = {
    */
   feeShare: 48,
   /**
-   * Reallocates money that had paid late charges to an instalment, through the fee income account.
+   * Reallocates money that had paid late charges, or prepaid the last instalments, to an overdue
+   * instalment, through the fee income account.
    */
   shifted: 49,
   /** Transfer of 0 that begins a change of an overdraft. `userData128` is the new limit. */

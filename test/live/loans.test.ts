@@ -1,6 +1,6 @@
 import { afterEach, expect, test, vi } from 'vitest';
 import { footprintOf, Loan } from '../../bank/index.ts';
-import { enterVersion3 } from '../../bank/institution/version.ts';
+import { enterVersion } from '../../bank/institution/version.ts';
 import { EvenkeelClient, id } from '../../client/index.ts';
 import { errorText } from '../../cmd/exit-with.ts';
 import { createProgram } from '../../cmd/program.ts';
@@ -172,7 +172,7 @@ test('a lender does the same through the service', { timeout: 120_000 }, async (
 
   // The second repayment finds two instalments that no runner has seen fall due.
   // It would also bring the books to version 3, which happens once.
-  await enterVersion3(bank.institution);
+  await enterVersion(bank.institution, 3);
   const calls: string[] = [];
   vi.spyOn(JobThread.prototype, 'run').mockImplementation(function (this: JobThread, ...args) {
     const [kind, input, options] = args;
