@@ -108,6 +108,7 @@ export {
   overdraftOf,
   setOverdraft,
 } from './overdrafts/set.ts';
+export { recoverOverdraft, writeOffOverdraft } from './overdrafts/write-off.ts';
 export { type Journal, type JournalLine, journal } from './reports/journal.ts';
 export {
   type BalanceSheet,

@@ -2,7 +2,7 @@
 // instalment loans (instalments/) accept the same commands but book them differently, so this file
 // validates each one and dispatches it by the loan's kind.
 
-import { arrearsAgainst } from './arrears/borrower.ts';
+import { arrearsOf } from './arrears/borrower.ts';
 import { pastDueOf } from './arrears/past-due.ts';
 import { refuse } from './basics/error.ts';
 import { inParallel } from './basics/in-parallel.ts';
@@ -284,7 +284,9 @@ async function debtsOf(loan: Loan): Promise<Standing> {
   if (isLine(loan)) {
     const [standing, present] = await Promise.all([standingOfLine(loan), institution.present()]);
     const { days, amount } =
-      standing.interest === 0n ? { days: 0, amount: 0n } : (await pastDueOf([loan], present))[0]!;
+      standing.interest + standing.overLimit === 0n
+        ? { days: 0, amount: 0n }
+        : (await pastDueOf([loan], present))[0]!;
     return { ...standing, daysPastDue: days, due: amount, schedule: null };
   }
   const [schedule, balances, credit, { terms, today }] = await Promise.all([
@@ -375,7 +377,7 @@ async function repriced(loan: Loan, booking: Promise<Receipt>): Promise<Receipt>
  * that is already booked.
  */
 async function assertMayDraw(loan: Loan, order: Order): Promise<void> {
-  const refusal = await arrearsAgainst(loan);
+  const refusal = await arrearsOf(loan.institution, loan.party, loan.contract.product, loan.number);
   if (refusal !== null && !(await isIdBooked(loan, transfersOfDraw(loan, order)[0]!)))
     throw refusal;
 }

@@ -1,4 +1,4 @@
-export { limitAccountId } from '../proto/statement.ts';
+export { limitAccountId, ownBalanceOf } from '../proto/statement.ts';
 export * from './access-types.ts';
 export { availableOf, currencyOf, formatAmount, parseAmount } from './amount.ts';
 export type { BankCalls, BankRequest, BankResponse } from './bank-types.ts';

@@ -23,6 +23,23 @@ export function limitAccountId(accountId: bigint): bigint {
   return ((accountId >> 64n) << 64n) | (hashed << 32n) | LIMIT_MARK;
 }
 
+type Posted = Readonly<Record<'debitsPosted' | 'creditsPosted', bigint>>;
+
+/**
+ * Splits an account's posted credit balance into the customer's own `balance`, which is negative
+ * while the account is overdrawn, and the overdraft `limit`. `lender` has the balances of the
+ * account `limitAccountId(account)` at the same moment, if that exists.
+ */
+export function ownBalanceOf(
+  account: Posted,
+  lender: (Posted & { readonly creditsPending: bigint }) | undefined,
+): { balance: bigint; limit: bigint } {
+  const lent = lender === undefined ? 0n : lender.debitsPosted - lender.creditsPosted;
+  // A cut of the limit is pending while the account is blocked for debits.
+  const limit = lent - (lender?.creditsPending ?? 0n);
+  return { balance: account.creditsPosted - account.debitsPosted - lent, limit };
+}
+
 /** Whether the id has the form of an overdraft limit account's. */
 export function isLimitId(id: bigint): boolean {
   return BigInt.asUintN(32, id) === LIMIT_MARK;

@@ -1,38 +1,57 @@
 import { formatId } from '../../client/index.ts';
 import { BankError } from '../basics/error.ts';
+import type { Institution } from '../institution/institution.ts';
 import { termsOn } from '../interest/terms.ts';
 import { claimIn } from '../loans/claim.ts';
-import type { Loan } from '../loans/loan.ts';
 import { loansOf } from '../loans/of-borrower.ts';
+import { Overdraft } from '../overdrafts/overdraft.ts';
 import { pastDueOf } from './past-due.ts';
 
 /**
- * Returns an `in_arrears` error if the borrower may not draw on `loan`, or else null. A draw is
- * refused if any of the borrower's loans is more days past due than this loan's product allows
- * (`graceDays`), or another loan is written off and not recovered.
- * Exception: if the product has no `graceDays`, a draw on the borrower's loan number 0 ignores that
- * loan's own arrears. So a bank that has only such loans (version 0) needs no read.
+ * Returns an `in_arrears` error if the borrower may get no new credit of `product`, or else null.
+ * `on` is the number of the loan to draw on, or `overdraft` for a higher limit. Credit is refused if
+ * any loan or overdraft is more days past due than the product allows (`graceDays`), or is written
+ * off and not recovered. There are 3 exceptions:
+ * - A loan's own write-off is left to the order, which refuses it with `written_off`.
+ * - An overdraft's own excess doesn't bar a higher limit, which is how a bank agrees to it.
+ * - If the product has no `graceDays`, a draw on loan number 0 ignores that loan's own arrears. So
+ *   a bank that has only such loans (version 0) needs no read.
  */
-export async function arrearsAgainst(loan: Loan): Promise<BankError | null> {
-  const { institution, party, contract } = loan;
-  if (institution.version === 0 && !institution.hasGraceDays(contract.product)) return null;
-  const [all, present] = await Promise.all([loansOf(institution, party), institution.present()]);
-  const { graceDays } = termsOn(present.terms, contract.product, present.today) ?? {};
-  const isExempt = loan.number === 0 && graceDays === undefined;
-  const loans = all.filter(({ number }) => !isExempt || number !== 0);
-  if (loans.length === 0) return null;
+export async function arrearsOf(
+  institution: Institution,
+  party: bigint,
+  product: number,
+  on: number | 'overdraft',
+): Promise<BankError | null> {
+  if (institution.version === 0 && on === 0 && !institution.hasGraceDays(product)) return null;
+  const [loans, present] = await Promise.all([loansOf(institution, party), institution.present()]);
+  const overdraft =
+    institution.version < 3 ? null : await Overdraft.find(institution, present, party);
+  const { graceDays } = termsOn(present.terms, product, present.today) ?? {};
+  const isExempt = on === 0 && graceDays === undefined;
+  const debts = [
+    ...loans.filter(({ number }) => !isExempt || number !== 0),
+    ...(overdraft ? [overdraft] : []),
+  ];
+  if (debts.length === 0) return null;
   const [pastDue, claims] = await Promise.all([
-    pastDueOf(loans, present),
-    institution.client.lookupAccounts(loans.map((one) => one.account('writtenOff'))),
+    pastDueOf(debts, present),
+    institution.client.lookupAccounts(debts.map((one) => one.account('writtenOff'))),
   ]);
-  for (const [i, one] of loans.entries()) {
-    const { days } = pastDue[i]!;
-    const isLost = one.number !== loan.number && (claimIn(one, claims) ?? 0n) > 0n;
+  for (const [i, one] of debts.entries()) {
+    const number = one instanceof Overdraft ? null : one.number;
+    const days = number === null && on === 'overdraft' ? 0 : pastDue[i]!.days;
+    const isLost = number !== on && (claimIn(one, claims) ?? 0n) > 0n;
     if (!isLost && days <= (graceDays ?? 0)) continue;
     const state = isLost ? 'written off' : `${days} ${days === 1 ? 'day' : 'days'} past due`;
+    const [who, what] =
+      on === 'overdraft'
+        ? ['customer', "the limit can't rise"]
+        : ['borrower', 'nothing can be drawn'];
+    const debt = number === null ? 'the overdraft' : `loan ${number}`;
     return new BankError(
       'in_arrears',
-      `borrower: loan ${one.number} of ${formatId(party)} is ${state}, so nothing can be drawn; have that paid first`,
+      `${who}: ${debt} of ${formatId(party)} is ${state}, so ${what}; have that paid first`,
     );
   }
   return null;

@@ -1,5 +1,13 @@
 import type { Account } from '../../client/index.ts';
-import { BorrowerCode, debitBalance, LaterBorrowerCode, siblingId } from '../basics/chart.ts';
+import { max } from '../basics/bigint.ts';
+import {
+  BorrowerCode,
+  borrowerAccountId,
+  debitBalance,
+  LaterBorrowerCode,
+  OverdraftCode,
+  siblingId,
+} from '../basics/chart.ts';
 import type { Day } from '../basics/dates.ts';
 import { inParallel } from '../basics/in-parallel.ts';
 import { accountPages } from '../days/accounts-at.ts';
@@ -7,10 +15,12 @@ import { type NamedStrays, StrayFilter } from '../days/strays.ts';
 import type { Institution } from '../institution/institution.ts';
 import { isClaim } from '../loans/claim.ts';
 import { Loan } from '../loans/loan.ts';
+import { readFunds } from '../overdrafts/limit.ts';
+import { memoIdOf, Overdraft, overdraftIdOf } from '../overdrafts/overdraft.ts';
 import { type PastDue, pastDueOf } from './past-due.ts';
 
 /**
- * An ageing bucket: totals of the loans that are `fromDays` to `toDays` past due. `toDays` is null
+ * An ageing bucket: totals of the loans and overdrafts that are `fromDays` to `toDays` past due. `toDays` is null
  * in the last bucket.
  */
 export interface Band {
@@ -43,7 +53,7 @@ const BANDS_FROM = [0, 1, 31, 61, 91, 181];
 const UNITS_AT_ONCE = 16;
 
 /**
- * Returns the ageing report: all loans by days past due. It reads live balances, not a consistent
+ * Returns the ageing report: all loans and overdrafts by days past due. It reads live balances, not a consistent
  * snapshot, and computes arrears only for loans with an amount booked as due. `onProgress` receives
  * the number of loans read so far.
  */
@@ -58,13 +68,29 @@ export async function loanBook(
   });
   const writtenOff = { loans: 0, claims: 0n };
   const strays = new StrayFilter(institution, present);
+  const add = (principal: bigint, { days, amount }: PastDue) => {
+    if (principal + amount === 0n) return;
+    const band = bands.findLast(({ fromDays }) => fromDays <= days)!;
+    band.loans += 1;
+    band.principal += principal;
+    band.due += amount;
+  };
   let seen = 0;
   await inParallel(institution.units, UNITS_AT_ONCE, async (unit) => {
     const unpaid = new Set<bigint>();
-    for (const code of [BorrowerCode.interestDue, LaterBorrowerCode.overdue])
+    for (const code of [
+      BorrowerCode.interestDue,
+      LaterBorrowerCode.overdue,
+      LaterBorrowerCode.overLimit,
+    ])
       for await (const page of pagesOf(institution, unit, code))
-        for (const account of page)
-          if (debitBalance(account) > 0n) unpaid.add(siblingId(account.id, BorrowerCode.principal));
+        // The memo accounts of loan 0 have secret ids, also if its principal has the usual one.
+        for (const account of page.filter((one) => debitBalance(one) > 0n))
+          for (const id of [
+            account.id,
+            borrowerAccountId(institution.ledger.number, account.id >> 64n, code),
+          ])
+            unpaid.add(siblingId(id, BorrowerCode.principal));
     for await (const page of pagesOf(institution, unit, BorrowerCode.principal)) {
       const all = await strays.loansAmong(page);
       const pastDue = new Map<Loan, PastDue>();
@@ -78,14 +104,20 @@ export async function loanBook(
       );
       for (const [loan, account] of all) {
         if (unpaid.has(account.id) && !pastDue.has(loan)) continue;
-        const principal = debitBalance(account);
-        const { days, amount } = pastDue.get(loan) ?? { days: 0, amount: 0n };
-        if (principal + amount === 0n) continue;
-        const band = bands.findLast(({ fromDays }) => fromDays <= days)!;
-        band.loans += 1;
-        band.principal += principal;
-        band.due += amount;
+        add(debitBalance(account), pastDue.get(loan) ?? { days: 0, amount: 0n });
       }
+      seen += all.length;
+      onProgress(seen);
+    }
+    for await (const page of pagesOf(institution, unit, OverdraftCode.overdraftInterest)) {
+      const all = page.flatMap((account) => Overdraft.of(institution, present, account) ?? []);
+      if (all.length === 0) continue;
+      const funds = await readFunds(
+        institution,
+        all.map((one) => one.account('current')),
+      );
+      for (const [i, pastDue] of (await pastDueOf(all, present)).entries())
+        add(max(0n, -funds[i]!.balance), pastDue);
       seen += all.length;
       onProgress(seen);
     }
@@ -101,10 +133,12 @@ export async function loanBook(
 }
 
 /**
- * Whether an account that tracks a written-off debt belongs to one of the bank's loans, and was not
- * made by another program. Its user data must hold a loan contract from which its id derives.
+ * Whether an account that tracks a written-off debt belongs to one of the bank's loans or overdrafts, and was not
+ * made by another program. For a loan, its user data must hold the contract from which its id derives.
  */
 function isClaimOfLoan(institution: Institution, account: Account): boolean {
+  if (account.id === memoIdOf(overdraftIdOf(institution, account.id >> 64n), account.code))
+    return true;
   const code = BorrowerCode.principal;
   const loan = Loan.of(institution, { ...account, id: siblingId(account.id, code), code });
   return loan?.account('writtenOff') === account.id;

@@ -1,4 +1,5 @@
 import { type Account, type AccountTransfers, TransferFlag } from '../../client/index.ts';
+import { batchesOf } from '../basics/batches.ts';
 import { BorrowerCode, debitBalance } from '../basics/chart.ts';
 import type { Day } from '../basics/dates.ts';
 import { hiddenCode } from '../basics/error.ts';
@@ -8,15 +9,20 @@ import type { BankState } from '../institution/institution.ts';
 import { timingOf } from '../interest/accrual.ts';
 import { dueDay, indexOn } from '../interest/periods.ts';
 import { isCharge } from '../loans/charged.ts';
+import type { Facility } from '../loans/facility.ts';
 import type { Loan } from '../loans/loan.ts';
-import { inBatches } from '../loans/uncharged.ts';
+import { balanceOn, inBatches, principalsSince } from '../loans/uncharged.ts';
+import { readFunds } from '../overdrafts/limit.ts';
+import { Overdraft } from '../overdrafts/overdraft.ts';
+import { historiesThrough, OVERDRAFTS_A_CALL } from '../overdrafts/use.ts';
 
 /**
- * A loan's arrears. `days` counts from the oldest unpaid due date, and is 0 on that date itself.
+ * The arrears of a loan or overdraft. `days` counts from the oldest unpaid due date, or from the day
+ * on which the debt went beyond its limit, and is 0 on that day itself.
  */
 export interface PastDue {
   readonly days: number;
-  /** Interest and principal that are due and unpaid, excluding fees, in minor units. */
+  /** Interest and principal that are due and unpaid or beyond the limit, excluding fees, in minor units. */
   readonly amount: bigint;
 }
 
@@ -27,17 +33,38 @@ const NOT_POSTED = TransferFlag.pending | TransferFlag.voidPendingTransfer;
  */
 const FIRST_ROWS = 4;
 
-/** Returns the arrears of each loan, in order. The loans must all be in one unit. */
-export async function pastDueOf(loans: readonly Loan[], present: BankState): Promise<PastDue[]> {
-  const found = new Map<Loan, PastDue>();
-  const kinds = Map.groupBy(loans, ({ contract }) => contract.instalments === undefined);
-  for (const [isLine, some] of kinds) {
-    for (const batch of inBatches(some)) {
-      const all = await (isLine ? ofLines : ofInstalments)(batch, present);
-      for (const [i, loan] of batch.entries()) found.set(loan, all[i]!);
-    }
-  }
-  return loans.map((loan) => found.get(loan)!);
+/** What a credit line or overdraft owes beyond its limit now, and on which closed days it did. */
+interface Excess {
+  readonly amount: bigint;
+  isOverOn(day: Day): boolean;
+}
+
+/** Returns the arrears of each loan or overdraft, in order. They must all be in one unit. */
+export async function pastDueOf(
+  debts: readonly (Loan | Overdraft)[],
+  present: BankState,
+): Promise<PastDue[]> {
+  const found = new Map<Facility, PastDue>();
+  const read = async <Kind extends Facility>(
+    batches: Kind[][],
+    of: (batch: Kind[]) => Promise<PastDue[]>,
+  ) => {
+    for (const batch of batches)
+      for (const [i, pastDue] of (await of(batch)).entries()) found.set(batch[i]!, pastDue);
+  };
+  const overdrafts = debts.filter((one) => one instanceof Overdraft);
+  const loans = debts.filter((one): one is Loan => !(one instanceof Overdraft));
+  const { lines = [], others = [] } = Object.groupBy(loans, ({ contract }) =>
+    contract.instalments ? 'others' : 'lines',
+  );
+  await read(inBatches(others), (batch) => ofInstalments(batch, present));
+  await read(inBatches(lines), async (batch) =>
+    ofRevolving(batch, await excessOfLines(batch, present), present),
+  );
+  await read(batchesOf(overdrafts, OVERDRAFTS_A_CALL), async (batch) =>
+    ofRevolving(batch, await excessOfOverdrafts(batch, present), present),
+  );
+  return debts.map((debt) => found.get(debt)!);
 }
 
 async function ofInstalments(loans: readonly Loan[], present: BankState): Promise<PastDue[]> {
@@ -51,22 +78,83 @@ async function ofInstalments(loans: readonly Loan[], present: BankState): Promis
   });
 }
 
-async function ofLines(loans: readonly Loan[], { today }: BankState): Promise<PastDue[]> {
-  const ids = loans.map((loan) => loan.account('interestDue'));
+/**
+ * Returns the arrears of credit lines or overdrafts: their unpaid interest, and their excess over the
+ * limit, which is past due from its first day (Regulation (EU) 575/2013, article 178).
+ */
+async function ofRevolving(
+  debts: readonly Facility[],
+  excesses: readonly (Excess | null)[],
+  { today }: BankState,
+): Promise<PastDue[]> {
+  const ids = debts.map((debt) => debt.account('interestDue'));
   const query = { side: 'debits', reversed: true, limit: FIRST_ROWS } as const;
-  const pages = await loans[0]!.institution.client.statementPages(ids, query);
+  const pages = await debts[0]!.institution.client.statementPages(ids, query);
   if (pages.length < ids.length) throw hiddenCode(BorrowerCode.interestDue);
   const all: PastDue[] = [];
-  for (const [i, loan] of loans.entries()) all.push(await ofLine(loan, pages[i]!, today));
+  for (const [i, debt] of debts.entries()) {
+    const [interest, excess] = [await ofInterest(debt, pages[i]!, today), excesses[i]];
+    let since = today;
+    while (excess?.isOverOn(since - 1)) since -= 1;
+    all.push({
+      days: Math.max(interest.days, today - since),
+      amount: interest.amount + (excess?.amount ?? 0n),
+    });
+  }
   return all;
 }
 
+async function excessOfLines(
+  lines: readonly Loan[],
+  { today }: BankState,
+): Promise<(Excess | null)[]> {
+  const { institution, unit } = lines[0]!;
+  const memos = await institution.client.lookupAccounts(
+    lines.map((line) => line.account('overLimit')),
+  );
+  const excesses = lines.map(async (line) => {
+    const [{ contract }, id] = [line, line.account('overLimit')];
+    const memo = memos.find((one) => one.id === id);
+    if (memo === undefined || debitBalance(memo) === 0n) return null;
+    const bearer = { institution, unit, contract, chargedSide: 'debits', account: () => id } as const;
+    const [history] = await principalsSince([bearer], [institution.firstDay], today);
+    return { amount: debitBalance(memo), isOverOn: (day: Day) => balanceOn(history!, day) > 0n };
+  });
+  return Promise.all(excesses);
+}
+
+async function excessOfOverdrafts(
+  overdrafts: readonly Overdraft[],
+  present: BankState,
+): Promise<(Excess | null)[]> {
+  const last = present.today - 1;
+  const funds = await readFunds(
+    overdrafts[0]!.institution,
+    overdrafts.map((one) => one.account('current')),
+  );
+  const amounts = funds.map(({ balance, limit }) => -balance - limit);
+  const over = overdrafts.filter((_, i) => amounts[i]! > 0n);
+  const histories =
+    over.length === 0
+      ? []
+      : await historiesThrough(
+          over,
+          over.map(() => last),
+          last,
+          present,
+        );
+  return overdrafts.map((one, i) => {
+    const history = histories[over.indexOf(one)];
+    return history ? { amount: amounts[i]!, isOverOn: (day) => history.isOverLimitOn(day) } : null;
+  });
+}
+
 /**
- * Returns a credit line's arrears. Payments settle the oldest interest charges first, so it walks
+ * Returns the arrears of interest of a credit line or overdraft. Payments settle the oldest interest charges first, so it walks
  * back from the newest until they add up to the unpaid balance. A charge falls due on the first due
  * date after the last day that it covers.
  */
-async function ofLine(loan: Loan, first: AccountTransfers, today: Day): Promise<PastDue> {
+async function ofInterest(loan: Facility, first: AccountTransfers, today: Day): Promise<PastDue> {
   const { institution } = loan;
   const timing = timingOf(loan.contract);
   const pastDue = { days: 0, amount: 0n };

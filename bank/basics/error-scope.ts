@@ -32,3 +32,14 @@ export function isOfOneCustomer(error: unknown): error is Error {
   if (error instanceof BankError) return error.code !== 'release_too_old';
   return [AssertionError, RangeError, TypeError].some((kind) => error instanceof kind);
 }
+
+/**
+ * Awaits a booking of end-of-day processing that needs the role `lender`, because `why`. Without
+ * that role it rejects with a `BankError`, so that the other customers are still served.
+ */
+export function asLender<Result>(why: string, booking: Promise<Result>): Promise<Result> {
+  return booking.catch((error: unknown) => {
+    if (!(error instanceof ClientError) || error.code !== 'permission_denied') throw error;
+    throw new BankError('refused', `${why}; give the runner the role lender`);
+  });
+}

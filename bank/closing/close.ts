@@ -26,10 +26,13 @@ import { closingOf, isClosed, voidClosing } from '../customers/closed.ts';
 import { assertParty, loadCurrent } from '../customers/current.ts';
 import { dayOfBooking, staleDay } from '../institution/calendar.ts';
 import type { Institution } from '../institution/institution.ts';
+import { createMemoAccounts } from '../loans/claim.ts';
 import { assertId } from '../loans/order.ts';
 import { untilBooked } from '../loans/version.ts';
-import { endingOfOverdraft } from '../overdrafts/interest.ts';
-import { readFunds } from '../overdrafts/limit.ts';
+import { paymentOf, unpaidInterestOf } from '../overdrafts/interest.ts';
+import { endOfLimit, readFunds } from '../overdrafts/limit.ts';
+import { Overdraft } from '../overdrafts/overdraft.ts';
+import { claimOf } from '../overdrafts/write-off.ts';
 import { obstaclesOf } from './obstacles.ts';
 
 export interface AccountClosing {
@@ -120,9 +123,17 @@ async function transfersOf(
   const funds = (await readFunds(institution, [accountId]))[0]!;
   const stale = funds.lender ? staleDay(institution, present.today, WHAT, 0) : null;
   if (stale !== null) throw stale;
-  const { interest, transfers } = await endingOfOverdraft(institution, present, funds);
+  const overdraft = await Overdraft.find(institution, present, accountId >> 64n);
+  const { interest, charging } = overdraft
+    ? await unpaidInterestOf(overdraft, present)
+    : { interest: 0n, charging: [] };
   const rest = funds.balance - interest;
   const obstacles = await obstaclesOf(institution, funds.account);
+  const claim = overdraft ? await claimOf(overdraft) : 0n;
+  if (claim > 0n)
+    obstacles.push(
+      `its overdraft is written off with a claim of ${institution.amountText(claim)} (have it paid)`,
+    );
   if (rest < 0n) {
     const included = interest > 0n ? ` with ${institution.amountText(interest)} of interest` : '';
     obstacles.push(`it is overdrawn by ${institution.amountText(-rest)}${included} (pay that in)`);
@@ -141,7 +152,16 @@ async function transfersOf(
     code: TransferCode.accountPaidOut,
     userData128: accountId,
   };
-  return [...transfers, payout, { ...holdOf(institution, accountId, 0), userData128: interest }];
+  if (overdraft) await createMemoAccounts(overdraft, charging, []);
+  const payment = overdraft && interest > 0n ? [paymentOf(overdraft, interest)] : [];
+  const ending = endOfLimit(institution, funds);
+  return [
+    ...charging,
+    ...payment,
+    ...ending,
+    payout,
+    { ...holdOf(institution, accountId, 0), userData128: interest },
+  ];
 }
 
 async function assertPayee(institution: Institution, accountId: bigint, to: bigint): Promise<void> {

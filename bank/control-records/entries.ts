@@ -68,6 +68,8 @@ const NEGATIVE = 0x80;
  * rounding wrongly.
  */
 const EVEN = 0x40;
+/** Flag bit for `unarrangedOverdrafts` in a product's stored terms, in the byte of `early`. */
+const UNARRANGED = 0x80;
 
 /**
  * The highest version of a bank's stored data that this release supports. Each version adds:
@@ -161,7 +163,7 @@ export function termsEntry(terms: Terms): ControlEntry {
     DAY_COUNTS.indexOf(dayCount) | (rate < 0 ? NEGATIVE : 0) | (rounding === 'even' ? EVEN : 0),
     ROUNDINGS.indexOf(rounding),
     ...repayment.map((debt) => DEBTS.indexOf(debt)),
-    EARLY.indexOf(early),
+    EARLY.indexOf(early) | (terms.unarrangedOverdrafts ? UNARRANGED : 0),
     graceDays + 1,
   ];
   const choices = bytes.reduceRight((all, byte) => (all << 8n) | BigInt(byte), 0n);
@@ -217,7 +219,8 @@ export function termsOf({
     dayCount: DAY_COUNTS[bits(64, 8) & ~(NEGATIVE | EVEN)]!,
     rounding: ROUNDINGS[bits(72, 8)]!,
     repayment: DEBTS.map((_, i) => DEBTS[bits(80 + 8 * i, 8)]!),
-    ...(bits(104, 8) !== 0 && { early: EARLY[bits(104, 8)]! }),
+    ...(bits(104, 7) !== 0 && { early: EARLY[bits(104, 7)]! }),
+    ...((bits(104, 8) & UNARRANGED) !== 0 && { unarrangedOverdrafts: true }),
     ...(bits(112, 16) !== 0 && { graceDays: bits(112, 16) - 1 }),
   };
 }

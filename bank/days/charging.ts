@@ -40,6 +40,11 @@ export interface DayEndRefusals {
   named?: string[];
 }
 
+/** Returns the id of the account by which end-of-day processing finds a loan, deposit or overdraft. */
+export function scannedIdOf(item: Loan | Deposit | Overdraft): bigint {
+  return item.account(item instanceof Overdraft ? 'interestDue' : 'principal');
+}
+
 /**
  * Tallies one day's end-of-day processing: loans and deposits seen, bookings made, and failures.
  */

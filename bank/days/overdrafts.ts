@@ -1,30 +1,34 @@
-import {
-  type Account,
-  AccountFlag,
-  ClientError,
-  limitAccountId,
-  TransferFlag,
-} from '../../client/index.ts';
+import { type Account, AccountFlag, limitAccountId, TransferFlag } from '../../client/index.ts';
 import { batchesOf } from '../basics/batches.ts';
-import { debitBalance, hasIdEnd, OverdraftCode } from '../basics/chart.ts';
+import { max } from '../basics/bigint.ts';
+import {
+  debitBalance,
+  hasIdEnd,
+  LaterBorrowerCode,
+  OverdraftCode,
+  TransferCode,
+} from '../basics/chart.ts';
 import { type Day, formatDay } from '../basics/dates.ts';
 import { bookOnce } from '../basics/derived-id.ts';
 import { BankError, refused } from '../basics/error.ts';
-import { isOfOneCustomer } from '../basics/error-scope.ts';
+import { asLender, isOfOneCustomer } from '../basics/error-scope.ts';
 import { inParallel } from '../basics/in-parallel.ts';
 import type { BankState, Institution } from '../institution/institution.ts';
 import { dueDatesOn, interestOf } from '../interest/accrual.ts';
-import { chargedSoFar } from '../loans/charged.ts';
+import { type ChargeState, chargedSoFar } from '../loans/charged.ts';
+import { createMemoAccounts } from '../loans/claim.ts';
+import { OverdraftHistory, principalOver } from '../overdrafts/history.ts';
 import { chargeOf, chargesOf, paymentOf } from '../overdrafts/interest.ts';
-import { Overdraft } from '../overdrafts/overdraft.ts';
+import { readFunds } from '../overdrafts/limit.ts';
+import { bookReservedCut } from '../overdrafts/limit-cut.ts';
+import { memoIdOf, Overdraft } from '../overdrafts/overdraft.ts';
 import {
+  correctionsOf,
+  historiesThrough,
   OVERDRAFTS_A_CALL,
-  principalOf,
   recordedUses,
   usedAtCut,
-  usedOn,
   useRecordOf,
-  usesThrough,
 } from '../overdrafts/use.ts';
 import { type AccrualState, accrualGap } from './accrual-gap.ts';
 import type { DayTally } from './charging.ts';
@@ -49,6 +53,10 @@ interface FoundOverdraft {
   readonly overdraft: Overdraft;
   readonly current: Account;
   readonly due: bigint;
+  /** True if a cut of the limit is reserved now. */
+  readonly isCut: boolean;
+  /** True if interest is in suspense now. */
+  readonly hasSuspense: boolean;
   /**
    * True if the overdraft's interest account is closed. The day's overdrawn amount, which is stored
    * as a transfer on that account, then can't be recorded.
@@ -66,10 +74,13 @@ export async function* overdraftsAmong(
   accounts: readonly Account[],
   strays: StrayFilter,
 ): AsyncGenerator<FoundOverdraft[]> {
+  const suspenseOf = (id: bigint) => memoIdOf(id, LaterBorrowerCode.suspense);
   const own = accounts.filter(({ id }) => hasIdEnd(id, OverdraftCode.overdraftInterest));
   for (const some of batchesOf(own, OVERDRAFTS_A_CALL)) {
     const cut = await institution.controlRecords.cutOf(day, institution.unitOf(some[0]!.id));
-    const ids = some.flatMap(({ userData128: id }) => (id === 0n ? [] : [id, limitAccountId(id)]));
+    const ids = some.flatMap(({ id, userData128: current }) =>
+      current === 0n ? [] : [current, limitAccountId(current), suspenseOf(id)],
+    );
     const others = ids.length === 0 ? [] : await institution.client.lookupAccounts(ids);
     const find = (id: bigint) =>
       others.find((one) => one.id === id && one.ledger === some[0]!.ledger && one.timestamp <= cut);
@@ -77,8 +88,19 @@ export async function* overdraftsAmong(
       const overdraft = Overdraft.of(institution, present, account);
       const current = find(account.userData128);
       const isClosed = (account.flags & AccountFlag.closed) !== 0;
-      if (overdraft && current && find(limitAccountId(current.id)))
-        return { overdraft, current, due: debitBalance(account), isClosed };
+      const lender = current && find(limitAccountId(current.id));
+      const hasSuspense = others.some(
+        (one) => one.id === suspenseOf(account.id) && debitBalance(one) < 0n,
+      );
+      if (overdraft && current && lender)
+        return {
+          overdraft,
+          current,
+          due: debitBalance(account),
+          isClosed,
+          isCut: lender.creditsPending > 0n,
+          hasSuspense,
+        };
       strays.addAccount(account.id, 'is no overdraft of the bank');
       return [];
     });
@@ -103,61 +125,99 @@ export async function workOverdrafts(
   const isDue = dueDatesOn(day + 1).includes(1);
   const charged = isDue || found.some(({ due }) => due > 0n) ? await chargedSoFar(overdrafts) : [];
   const firsts = overdrafts.map((_, i) => Math.min(day, (charged[i]?.through ?? day) + 1));
-  const [recorded, amounts] = await Promise.all([
+  const [recorded, corrections, positions] = await Promise.all([
     recordedUses(overdrafts, firsts, isDue ? undefined : 1),
-    usedAtCut(overdrafts, day, present.today),
+    isDue ? correctionsOf(overdrafts) : [],
+    usedAtCut(overdrafts, day, present),
   ]);
   outcomes.loans += found.length;
   if (isDue) await work.pace?.charges.wait(found.length);
   // The client coalesces these concurrent transfers into one request.
-  await inParallel(
-    [...found.entries()],
-    found.length,
-    async ([i, { overdraft, current, isClosed }]) => {
-      const [uses, amount = null, sofar] = [recorded[i]!, amounts[i], charged[i]];
-      if (amount === null || isClosed) outcomes.refuse(overdraft, unrecorded(day, isClosed));
-      else if (amount !== usedOn(uses, day)) {
-        // All later interest depends on this usage record, so a failure here fails the whole day.
-        await bookOnce(institution, ...useRecordOf(overdraft, { day, amount }));
-        uses.push({ day, amount });
-      }
-      interest.addLoan(overdraft.contract, usedOn(uses, day));
-      try {
-        let due = sofar ? debitBalance(sofar.account) : 0n;
-        for (const charge of isDue ? chargesOf(overdraft, sofar!, uses, day, present.terms) : []) {
-          const booked = await bookOnce(institution, ...chargeOf(overdraft, charge));
-          if (booked === 'created') outcomes.charges += 1;
-          due += charge.amount;
-        }
-        if (due > 0n) await take(overdraft, current, due);
-      } catch (error) {
-        if (!isOfOneCustomer(error)) throw error;
-        outcomes.refuse(overdraft, error);
-      }
-    },
+  await inParallel([...found.entries()], found.length, async ([i, one]) => {
+    const { overdraft, current, isClosed } = one;
+    const [uses, use = null, sofar] = [recorded[i]!, positions[i], charged[i]];
+    const { amount, excess } = new OverdraftHistory(uses).bookedOn(day);
+    if (use === null || isClosed) outcomes.refuse(overdraft, unrecorded(day, isClosed));
+    else if (use.amount !== amount || use.excess !== excess) {
+      // All later interest depends on this usage record, so a failure here fails the whole day.
+      await bookOnce(institution, ...useRecordOf(overdraft, use));
+      uses.push(use);
+    }
+    const history = new OverdraftHistory(uses, corrections[i]);
+    const { contract } = overdraft;
+    interest.addLoan(contract, history.accruingOn(day, present.terms, contract.product));
+    try {
+      if (one.isCut) await asLender('the cut of the limit is reserved', bookReservedCut(overdraft));
+      const charges = isDue ? await bookCharges(overdraft, sofar!, history, day, present) : [];
+      outcomes.charges += charges.filter(({ isNew }) => isNew).length;
+      const due = charges.reduce(
+        (all, { amount }) => all + amount,
+        sofar ? debitBalance(sofar.account) : 0n,
+      );
+      if (due > 0n) await take(overdraft, current, due);
+      if (one.hasSuspense) await releaseSuspense(overdraft, day);
+    } catch (error) {
+      if (!isOfOneCustomer(error)) throw error;
+      outcomes.refuse(overdraft, error);
+    }
+  });
+}
+
+/** Books an overdraft's interest charges up to the day `last`, and returns their amounts. */
+export async function bookCharges(
+  overdraft: Overdraft,
+  sofar: ChargeState,
+  history: OverdraftHistory,
+  last: Day,
+  { terms }: BankState,
+): Promise<{ amount: bigint; isNew: boolean }[]> {
+  const booked = [];
+  for (const charge of chargesOf(overdraft, sofar, history, last, terms)) {
+    const [once, head, others] = chargeOf(overdraft, charge);
+    await createMemoAccounts(overdraft, others, []);
+    const result = await bookOnce(overdraft.institution, once, head, others);
+    booked.push({ amount: charge.amount, isNew: result === 'created' });
+  }
+  return booked;
+}
+
+/**
+ * Takes interest out of suspense, and into income, as far as it is paid. Payments go to the oldest
+ * debts, so no more is unpaid than the excess over the limit and the interest that is due.
+ */
+async function releaseSuspense(overdraft: Overdraft, day: Day): Promise<void> {
+  const { institution } = overdraft;
+  const [account, due] = [overdraft.account('suspense'), overdraft.account('interestDue')];
+  // Interest moves from `due` to the current account, so this order of reads never misses any.
+  const [suspense, unpaid] = await institution.client.lookupAccounts([account, due]);
+  const { balance, limit } = (await readFunds(institution, [overdraft.account('current')]))[0]!;
+  const paid = -debitBalance(suspense!) - debitBalance(unpaid!) - max(0n, -balance - limit);
+  if (paid <= 0n) return;
+  const release = overdraft.transfer(
+    TransferCode.suspended,
+    account,
+    institution.own('interestIncome'),
+    paid,
   );
+  // Stored ids derive from this name, so it must never change.
+  await bookOnce(institution, { day, name: `the release of account ${account}`, account }, release);
 }
 
 /**
  * Collects overdraft interest from the current account, exceeding its limit if necessary. Only
  * exceeding it needs the role `lender`.
  */
-async function take(overdraft: Overdraft, current: Account, amount: bigint): Promise<void> {
+export async function take(overdraft: Overdraft, current: Account, amount: bigint): Promise<void> {
   const { client } = overdraft.institution;
   const what = "the overdraft's interest";
   if (current.flags & AccountFlag.debitsBlocked)
     throw new BankError('account_blocked', `${what} is due, and is taken when the block is lifted`);
   let result = await client.transfer(paymentOf(overdraft, amount));
   if (result.status === 'exceeds_credits')
-    result = await client
-      .transfer(paymentOf(overdraft, amount, TransferFlag.overdrawing))
-      .catch((error: unknown) => {
-        if (!(error instanceof ClientError) || error.code !== 'permission_denied') throw error;
-        throw new BankError(
-          'refused',
-          `${what} goes past the limit; give the runner the role lender`,
-        );
-      });
+    result = await asLender(
+      `${what} goes past the limit`,
+      client.transfer(paymentOf(overdraft, amount, TransferFlag.overdrawing)),
+    );
   if (!result.ok) throw refused(what, [result]);
 }
 
@@ -174,28 +234,39 @@ function unrecorded(day: Day, isClosed: boolean): Error {
  * interest, differs from its balance.
  */
 export async function checkOverdrafts(
-  { institution, present: { terms, today }, day }: DayScope,
+  { institution, present, day }: DayScope,
   found: readonly FoundOverdraft[],
   accrued: AccrualState,
 ): Promise<{ parts: bigint; wrong: string[] }> {
+  const { terms } = present;
   const overdrafts = found.map(({ overdraft }) => overdraft);
   const cut = await institution.controlRecords.cutOf(day, overdrafts[0]!.unit);
   const charges = await chargedSoFar(overdrafts, cut);
-  const totalled = overdrafts.map(({ contract }) => accrued.get(contract.product)?.through ?? 0);
+  const totalled = overdrafts.map(({ contract }) =>
+    Math.max(accrued.get(contract.product)?.through ?? 0, contract.firstDay - 1),
+  );
   const gaps = charges.map(({ through }, i) => accrualGap(through, totalled[i]!));
   const firsts = gaps.map(({ first }) => first);
-  const uses = await usesThrough(overdrafts, firsts, day, today);
-  const amounts = await usedAtCut(overdrafts, day, today);
+  const histories = await historiesThrough(
+    overdrafts,
+    firsts.map((first) => Math.min(first, day)),
+    day,
+    present,
+  );
+  const positions = await usedAtCut(overdrafts, day, present);
   const checked = { parts: 0n, wrong: [] as string[] };
   for (const [i, { contract, party }] of overdrafts.entries()) {
     const { carried, dropped } = charges[i]!;
     const { first, last, sign } = gaps[i]!;
-    const parts = interestOf(terms, contract, principalOf(uses[i]!), first, last);
+    const accruing = principalOver(first, last, (one) =>
+      histories[i]!.accruingOn(one, terms, contract.product),
+    );
+    const parts = interestOf(terms, contract, accruing, first, last);
     checked.parts += carried + dropped + sign * parts;
-    const recorded = usedOn(uses[i]!, day);
-    if (amounts[i] !== null && amounts[i] !== recorded)
+    const [used, recorded] = [positions[i]?.amount, histories[i]!.bookedOn(day).amount];
+    if (used !== undefined && used !== recorded)
       checked.wrong.push(
-        `customer ${party} has used ${institution.amountText(amounts[i]!)} of an overdraft, and bears interest on ${institution.amountText(recorded)}`,
+        `customer ${party} has used ${institution.amountText(used)} of an overdraft, and bears interest on ${institution.amountText(recorded)}`,
       );
   }
   return checked;

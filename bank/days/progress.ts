@@ -34,6 +34,7 @@ export const DayStage = {
   instalments: 3,
   arrears: 4,
   overdrafts: 5,
+  unarranged: 6,
 } as const;
 
 /**

@@ -1,20 +1,22 @@
-// Applies backdated rates to all loans. If that fails for a loan, a zero-amount transfer stores its
-// principal account's id in `userData128` and the number of backdated rates in `userData32`. Each
+// Applies backdated rates to all loans and overdrafts. If that fails for a loan, a zero-amount transfer stores its
+// principal (for an overdraft, its interest) account's id in `userData128` and the number of backdated rates in `userData32`. Each
 // day's end-of-day processing retries the loan, and adds a second such transfer once it succeeds.
 import type { Account } from '../../client/index.ts';
-import { BorrowerCode, TransferCode } from '../basics/chart.ts';
+import { BorrowerCode, OverdraftCode, TransferCode } from '../basics/chart.ts';
 import { inParallel } from '../basics/in-parallel.ts';
 import { repriceEvent } from '../instalments/servicing.ts';
 import type { BankState, Institution } from '../institution/institution.ts';
 import type { Loan } from '../loans/loan.ts';
 import { repriceLine } from '../loans/reprice.ts';
+import { Overdraft } from '../overdrafts/overdraft.ts';
+import { repriceOverdraft } from '../overdrafts/reprice.ts';
 import { accountPages, lookUpAll } from './accounts-at.ts';
-import { DayTally } from './charging.ts';
+import { DayTally, scannedIdOf } from './charging.ts';
 import type { WorkPace } from './pace.ts';
 import { StrayFilter } from './strays.ts';
 
 export interface Repriced {
-  /** Number of loans for which this call booked the interest difference of a backdated rate. */
+  /** Number of loans and overdrafts for which this call booked the interest difference of a backdated rate. */
   readonly loans: number;
   /**
    * Loans that could not be repriced, for example because an account is blocked: their count and
@@ -28,6 +30,9 @@ interface Options {
   readonly tell?: (loans: number) => void;
   readonly pace?: WorkPace | undefined;
 }
+
+/** The codes of the accounts by which loans and overdrafts are found, ascending. */
+export const FACILITY_CODES = [BorrowerCode.principal, OverdraftCode.overdraftInterest] as const;
 
 const LOANS_AT_ONCE = 64;
 /**
@@ -50,10 +55,10 @@ export async function repriceLoans(
   const outcomes = new DayTally(new StrayFilter(institution, present));
   const { client, ledger, units } = institution;
   const counts = { seen: 0, loans: 0 };
-  for (const unit of present.backdated.length === 0 ? [] : units) {
-    const query = { unit, ledger: ledger.number, code: BorrowerCode.principal };
-    for await (const page of accountPages(client, query)) {
-      const { done, booked } = await repriceAmong(page, present, outcomes, pace);
+  const scans = FACILITY_CODES.flatMap((code) => units.map((unit) => ({ unit, code })));
+  for (const scan of present.backdated.length === 0 ? [] : scans) {
+    for await (const page of accountPages(client, { ...scan, ledger: ledger.number })) {
+      const { done, booked } = await repriceAmong(institution, page, present, outcomes, pace);
       counts.loans += booked;
       counts.seen += done.length;
       tell(counts.seen);
@@ -63,24 +68,30 @@ export async function repriceLoans(
 }
 
 /**
- * Applies backdated rates to the loans among `accounts`. Returns the affected loans that are now up
+ * Applies backdated rates to the loans and overdrafts among `accounts`. Returns those affected that are now up
  * to date (`done`), and the number for which this call booked something.
  */
 export async function repriceAmong(
+  institution: Institution,
   accounts: readonly Account[],
   present: BankState,
   outcomes: DayTally,
   pace: WorkPace | undefined,
-): Promise<{ done: Loan[]; booked: number }> {
+): Promise<{ done: (Loan | Overdraft)[]; booked: number }> {
   const products = new Set(present.backdated.map(({ product }) => product));
   const strays = outcomes.strays.silent;
-  const all = (await strays.loansAmong(accounts)).map(([loan]) => loan);
+  const all = [
+    ...(await strays.loansAmong(accounts)).map(([loan]) => loan),
+    ...accounts.flatMap((account) => Overdraft.of(institution, present, account) ?? []),
+  ];
   const loans = all.filter(({ contract }) => products.has(contract.product));
-  const result = { done: [] as Loan[], booked: 0 };
+  const result = { done: [] as typeof all, booked: 0 };
   await pace?.charges.wait(loans.length);
   await inParallel(loans, LOANS_AT_ONCE, (loan) => {
     const reprice = async () => {
-      const isNew = await (loan.contract.instalments ? repriceEvent : repriceLine)(loan, present);
+      const isNew = await (loan instanceof Overdraft
+        ? repriceOverdraft(loan, present)
+        : (loan.contract.instalments ? repriceEvent : repriceLine)(loan, present));
       result.booked += Number(isNew);
       result.done.push(loan);
     };
@@ -94,11 +105,12 @@ export async function repriceAmong(
 
 /** Retries the loans to which a backdated rate could not be applied earlier. */
 export async function repriceRefused(
-  { client, controlRecords }: Institution,
+  institution: Institution,
   present: BankState,
   outcomes: DayTally,
   pace: WorkPace | undefined,
 ): Promise<void> {
+  const { client, controlRecords } = institution;
   if (present.backdated.length === 0) return;
   const refused = await controlRecords.entries({ code: rateRefused });
   if (refused.length === 0) return;
@@ -110,12 +122,16 @@ export async function repriceRefused(
     .filter((one) => !taken.get(one.userData128)?.some((end) => end.userData32 >= one.userData32))
     .map(({ userData128 }) => userData128);
   const accounts = await lookUpAll(client, [...new Set(ids)]);
-  const { done } = await repriceAmong(accounts, present, outcomes, pace);
+  const { done } = await repriceAmong(institution, accounts, present, outcomes, pace);
   await inParallel(done, LOANS_AT_ONCE, (loan) => enter(loan, rateTaken, present));
 }
 
-async function enter(loan: Loan, code: number, { backdated }: BankState): Promise<void> {
-  const [userData32, userData128] = [backdated.length, loan.account('principal')];
+async function enter(
+  loan: Loan | Overdraft,
+  code: number,
+  { backdated }: BankState,
+): Promise<void> {
+  const [userData32, userData128] = [backdated.length, scannedIdOf(loan)];
   const name = `record ${code} of rate ${userData32} for account ${userData128}`;
   const entry = { code, page: REFUSED_PAGE, userData32, userData128 };
   await loan.institution.controlRecords.enter(loan.openedOn, name, [entry]);

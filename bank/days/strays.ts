@@ -9,6 +9,7 @@ import { guardIdOf } from '../institution/version.ts';
 import { termsOn } from '../interest/terms.ts';
 import { type ChargeState, chargedSoFar, neverCharged } from '../loans/charged.ts';
 import { Loan } from '../loans/loan.ts';
+import { Overdraft } from '../overdrafts/overdraft.ts';
 
 /**
  * Accounts or transfers that have the bank's format but were made by another program (strays), and
@@ -88,7 +89,7 @@ export class StrayFilter {
    * or deposits. One that is missing an account is reported as made by another program, and any
    * other is passed to `refuse`.
    */
-  async isolate<Item extends Loan | Deposit>(
+  async isolate<Item extends Loan | Deposit | Overdraft>(
     batch: readonly Item[],
     work: (some: readonly Item[]) => Promise<void>,
     refuse: (item: Item, error: Error) => void | Promise<void>,
@@ -101,7 +102,7 @@ export class StrayFilter {
       if (half > 0)
         for (const some of [batch.slice(0, half), batch.slice(half)])
           await this.isolate(some, work, refuse);
-      else if (await this.#isWhole(batch[0]!)) {
+      else if (batch[0] instanceof Overdraft || (await this.#isWhole(batch[0] as Loan | Deposit))) {
         // The accounts exist, so the caller's grant must be hiding some.
         if (error instanceof HiddenCodeError) throw error;
         await refuse(batch[0]!, error);

@@ -14,9 +14,11 @@ import type { Deposit } from '../deposits/deposit.ts';
 import { closedByOthers } from '../deposits/state.ts';
 import { isDue, mayBeOwed } from '../deposits/work.ts';
 import type { BankState, Institution } from '../institution/institution.ts';
+import { enterVersion } from '../institution/version.ts';
 import { dueDatesOn } from '../interest/accrual.ts';
 import { codesIn } from '../interest/deposit-product.ts';
 import type { Loan } from '../loans/loan.ts';
+import { openOverdrawn, unarrangedProductOn } from '../overdrafts/unarranged.ts';
 import { forAccountsAt } from './accounts-at.ts';
 import {
   chargeLines,
@@ -30,7 +32,7 @@ import { LoanCollector } from './collecting.ts';
 import { overdraftsAmong, workOverdrafts } from './overdrafts.ts';
 import type { WorkPace } from './pace.ts';
 import { DayProgress, DayStage } from './progress.ts';
-import { repriceAmong, repriceRefused } from './repricing.ts';
+import { FACILITY_CODES, repriceAmong, repriceRefused } from './repricing.ts';
 import { type NamedStrays, StrayFilter } from './strays.ts';
 import { DayInterest, type InterestTotal } from './totals.ts';
 
@@ -123,9 +125,10 @@ async function workDay(work: DayWork): Promise<WorkedDay> {
   const { institution, present, day, interest, outcomes, progress } = work;
   assert(institution.hasClosed(day), 'end-of-day work began on an open day');
   if (present.backdated.some(({ enteredOn }) => enteredOn === day))
-    await progress.scan(DayStage.repricing, BorrowerCode.principal, async (accounts) => {
-      await repriceAmong(accounts, present, outcomes, work.pace);
-    });
+    for (const code of FACILITY_CODES)
+      await progress.scan(DayStage.repricing, code, async (accounts) => {
+        await repriceAmong(institution, accounts, present, outcomes, work.pace);
+      });
   else if (!progress.isResumed) await repriceRefused(institution, present, outcomes, work.pace);
   await workLoans(work);
   const codes = codesIn(present.terms).flatMap(([role, code]) => (role === 'deposit' ? code : []));
@@ -134,6 +137,7 @@ async function workDay(work: DayWork): Promise<WorkedDay> {
   await collectInstalments(work);
   // After the instalments, so that overdraft interest can't take money that was paid in for one.
   await chargeOverdrafts(work);
+  await openUnarranged(work);
   await interest.addCorrections(institution, outcomes.strays);
   await outcomes.strays.addRecords(day);
   const { loans, deposits: count, charges, postings, refusals, strays } = outcomes;
@@ -242,6 +246,7 @@ async function chargeOverdrafts(work: DayWork): Promise<void> {
   const code = OverdraftCode.overdraftInterest;
   const { balances } = await work.institution.controlRecords.closed(work.day);
   if (work.institution.version < 3 || !balances.some((one) => one.code === code)) return;
+  await enterVersion(work.institution, 4);
   const hasAny = await work.progress.scan(DayStage.overdrafts, code, async (accounts) => {
     for await (const found of overdraftsAmong(work, accounts, work.outcomes.strays))
       await workOverdrafts(work, found);
@@ -250,6 +255,18 @@ async function chargeOverdrafts(work: DayWork): Promise<void> {
   // These accounts are usually empty, so their sum would not reveal that the caller's grant hides
   // them.
   if (!hasAny) throw hiddenCode(code);
+}
+
+/**
+ * Gives an overdraft without a limit to each current account that is overdrawn and has none, if a
+ * product is meant for that. This reads all current accounts.
+ */
+async function openUnarranged({ institution, present, day, progress }: DayWork): Promise<void> {
+  const product = unarrangedProductOn(present.terms, day);
+  if (product === undefined) return;
+  await progress.scan(DayStage.unarranged, BorrowerCode.current, (accounts) =>
+    openOverdrawn(institution, accounts, product, day),
+  );
 }
 
 /**

@@ -22,9 +22,9 @@ import {
 import { termOn } from '../interest/deposit-term.ts';
 import { type Terms, termsOn } from '../interest/terms.ts';
 import { type ChargeState, userDataOf } from '../loans/charged.ts';
-import { netPrincipal } from '../loans/uncharged.ts';
+import { balanceOn, netPrincipal } from '../loans/uncharged.ts';
 import type { Deposit } from './deposit.ts';
-import { amountOfTerm, balanceOn, type DepositState } from './state.ts';
+import { amountOfTerm, type DepositState } from './state.ts';
 
 const { pending, balancingDebit, closingDebit } = TransferFlag;
 

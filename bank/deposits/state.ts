@@ -13,7 +13,7 @@ import { findRow } from '../basics/find-row.ts';
 import type { PrincipalHistory } from '../interest/accrual.ts';
 import { termOn } from '../interest/deposit-term.ts';
 import { type ChargeState, chargedSoFar } from '../loans/charged.ts';
-import { netPrincipal, principalsSince } from '../loans/uncharged.ts';
+import { balanceOn, principalsSince } from '../loans/uncharged.ts';
 import { apartFromLimit } from '../overdrafts/limit.ts';
 import type { Deposit } from './deposit.ts';
 
@@ -112,14 +112,6 @@ export async function readDeposits(
       opened,
       hasEnded,
     };
-  });
-}
-
-/** Returns the balance that earns interest on `day`. */
-export function balanceOn({ opening, movements }: PrincipalHistory, day: Day): bigint {
-  return netPrincipal({
-    opening,
-    movements: movements.filter(({ countsFrom }) => countsFrom <= day),
   });
 }
 

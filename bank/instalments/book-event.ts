@@ -183,12 +183,17 @@ function chainOf(state: LoanState, order: EventOrder): LoanSettlement | BankErro
 /**
  * Checks that a loan event's transfers (`settled`) can be booked: no account is frozen against
  * them, and the current account has the funds. Returns them, ready to send, or a refusal. `what`
- * names the command in errors.
+ * names the command in errors, and `allowance` is how far they may go beyond the account's limit.
  */
-export function checkFunds(what: string, state: LoanState, settled: LoanSettlement) {
+export function checkFunds(
+  what: string,
+  state: LoanState,
+  settled: LoanSettlement,
+  allowance = 0n,
+) {
   const funds = -unreservedOf(accountIn(state, 'current')!);
   const transfers =
     blockOn(what, nonZero(settled.transfers), state.accounts) ??
-    withinFunds(state.history.loan, funds, settled.transfers);
+    withinFunds(state.history.loan, funds, settled.transfers, allowance);
   return transfers instanceof BankError ? transfers : { ...settled, transfers };
 }

@@ -4,18 +4,20 @@ import {
   availableOf,
   chain,
   type NewAccount,
+  TransferFlag,
 } from '../../client/index.ts';
 import { min } from '../basics/bigint.ts';
 import { BorrowerCode } from '../basics/chart.ts';
 import { createSpare } from '../basics/create-accounts.ts';
 import type { Day } from '../basics/dates.ts';
 import { BankError, hiddenCode, reasonOf, refused } from '../basics/error.ts';
+import { asLender } from '../basics/error-scope.ts';
 import { inParallel } from '../basics/in-parallel.ts';
 import type { BankState } from '../institution/institution.ts';
 import { enterVersion, termsNeedV3 } from '../institution/version.ts';
 import { isLoanRefusal } from '../loans/charge.ts';
 import { createMemoAccounts, missingMemoAccounts } from '../loans/claim.ts';
-import type { Loan } from '../loans/loan.ts';
+import { type Loan, unreservedOf } from '../loans/loan.ts';
 import { netPrincipal, unchargedOf } from '../loans/uncharged.ts';
 import {
   firstIdOfVersion,
@@ -32,6 +34,7 @@ import { EVENT_AMOUNT_MAX, eventsInForce, userDataOfEvent } from './events.ts';
 import { completeHistories, lastDayOf, readNewestEvents } from './history.ts';
 import { accountIn, amortizationOn, isCurrent, type LoanState, readLoan } from './loan-state.ts';
 import { ACCOUNTS_AT_ONCE, onTimeMoneyOf } from './on-time.ts';
+import { allowanceOf } from './overdraft-allowance.ts';
 import { memoTransfer } from './postings.ts';
 import { switchForPrepayments } from './rule-switch.ts';
 import { type LoanSettlement, settle } from './settle.ts';
@@ -61,7 +64,7 @@ export async function collect(loans: readonly Loan[], day: Day): Promise<Collect
     return collect(loans, day);
   for (const state of states) if (await switchForPrepayments(state)) return collect(loans, day);
   const collected = await book(states, async (state) =>
-    collectionOf(state, day, await collectionLimit(state, day)),
+    collectionOf(state, day, await allowanceOf(state, day), await collectionLimit(state, day)),
   );
   return collected.map((outcome, i) => uncollectable(states[i]!) ?? outcome);
 }
@@ -80,7 +83,9 @@ export async function collectOnTime(loans: readonly Loan[], day: Day): Promise<C
     // After a conflict, another process or a repayment may have taken the money.
     const left = states.includes(state) ? money : await onTimeMoneyOf([state], day);
     const most = left.get(state.history.loan);
-    return isV3 && most !== undefined ? collectionOf(state, day, most) : null;
+    return isV3 && most !== undefined
+      ? collectionOf(state, day, await allowanceOf(state, day), most)
+      : null;
   });
 }
 
@@ -110,6 +115,8 @@ async function book(states: readonly LoanState[], plan: PlanFn): Promise<Collect
   const memos: NewAccount[] = [];
   const chains = settlements.map((settled, i) => {
     if (settled === null || settled instanceof BankError) return [];
+    // This may need a role that the runner lacks, which would fail the whole request.
+    if (settled.transfers.some(({ flags = 0 }) => flags & TransferFlag.overdrawing)) return [];
     const { history, accounts } = states[i]!;
     const { loan, version } = history;
     memos.push(...missingMemoAccounts(loan, settled.transfers, accounts));
@@ -180,7 +187,10 @@ function collectAlone(loan: Loan, plan: PlanFn): Promise<CollectResult> {
       return (await isCurrent(state)) ? markOverdue(state, settled) : READ_AGAIN;
     await createMemoAccounts(loan, settled.transfers, state.accounts);
     const transfers = [settled.record, ...settled.transfers];
-    const results = await sendRecord(loan, state.history.version, transfers, 0);
+    const results = await asLender(
+      `${WHAT} goes past the overdraft limit`,
+      sendRecord(loan, state.history.version, transfers, 0),
+    );
     const reason = reasonOf(results);
     if (reason === 'created') return true;
     const mayPass = /^(exists|exceeds_)|_blocked$/.test(reason);
@@ -249,12 +259,19 @@ async function readLoans(loans: readonly Loan[]): Promise<LoanState[]> {
   });
 }
 
-function collectionOf(state: LoanState, day: Day, most = EVENT_AMOUNT_MAX): Planned {
+/** Plans a collection of at most `most`, which may go beyond the account's limit by `allowance`. */
+function collectionOf(
+  state: LoanState,
+  day: Day,
+  allowance: bigint,
+  most = EVENT_AMOUNT_MAX,
+): Planned {
   const { history, today } = state;
   // The history is only a snapshot, which is stored when nothing is left to pay, so that day needs
   // no collection.
   if (history.principal !== undefined && lastDayOf(history) >= day) return null;
-  const available = availableOf(accountIn(state, 'current')!);
+  const current = accountIn(state, 'current')!;
+  const available = allowance > 0n ? allowance - unreservedOf(current) : availableOf(current);
   const settled = settle(state, ({ payable }, isBehind) => {
     const then = day === today ? payable : amortizationOn(state, day).payable;
     const amount = [then, payable, most, EVENT_AMOUNT_MAX].reduce(min, available);
@@ -262,5 +279,5 @@ function collectionOf(state: LoanState, day: Day, most = EVENT_AMOUNT_MAX): Plan
   });
   return settled === null || settled instanceof BankError
     ? settled
-    : checkFunds(WHAT, state, settled);
+    : checkFunds(WHAT, state, settled, allowance);
 }

@@ -12,6 +12,7 @@ import { hasRulesV3 } from '../schedule/rule-versions.ts';
 import { EVENT_AMOUNT_MAX, eventsInForce, isPayment } from './events.ts';
 import type { LoanHistory } from './history.ts';
 import { accountIn, amortizationOn, type LoanState } from './loan-state.ts';
+import { allowanceOf } from './overdraft-allowance.ts';
 
 export const ACCOUNTS_AT_ONCE = 16;
 
@@ -36,7 +37,8 @@ export async function onTimeMoneyOf(
       .flatMap((event) => (isPayment(event) && event.shares) || [])
       .reduce((sum, { key, amount }) => (key === day ? sum + amount : sum), 0n);
     const cut = await history.loan.institution.controlRecords.cutOf(day, history.loan.unit);
-    const amount = min(wanted, (await balanceAt(history.loan, day, cut)) - repaid);
+    const funds = (await balanceAt(history.loan, day, cut)) - repaid;
+    const amount = min(wanted, funds + (await allowanceOf(state, day, funds)));
     if (amount > 0n) money.set(history.loan, amount);
   });
   return money;

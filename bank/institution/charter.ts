@@ -113,6 +113,7 @@ const loanSchema = z.strictObject({
   lateFee: z.string().default('0'),
   lateFeeDays: z.int().min(0).max(GRACE_DAYS_MAX).default(0),
   nonAccrualDays: z.int().min(0).max(GRACE_DAYS_MAX).default(0),
+  unarrangedOverdrafts: z.boolean().default(false),
 });
 
 /**
@@ -234,6 +235,7 @@ export function writtenOf(terms: Terms, scale: number): WrittenTerms {
       lateFee: formatAmount(late?.fee ?? 0n, scale),
       lateFeeDays: late?.feeDays ?? 0,
       nonAccrualDays: late?.nonAccrualDays ?? 0,
+      unarrangedOverdrafts: terms.unarrangedOverdrafts ?? false,
     } satisfies Record<Exclude<keyof z.input<typeof loanSchema>, 'kind'>, unknown>;
   const { codes, post, compound, payOut, bands, penalty } = deposit;
   return {
@@ -272,6 +274,7 @@ function termsIn(
       lateFee,
       lateFeeDays: feeDays,
       nonAccrualDays,
+      unarrangedOverdrafts,
       ...terms
     } = written;
     const late = {
@@ -284,7 +287,16 @@ function termsIn(
       throw new BankError('bad_input', `${path}penaltyRate: must be 0% to 1000%`);
     if (late.fee < 0n || late.fee > LATE_FEE_MAX)
       throw new BankError('bad_input', `${path}lateFee: must be 0 to 10^22 minor units`);
-    return { ...terms, from, rate, ...(Object.values(late).some(Boolean) && { late }) };
+    if (unarrangedOverdrafts && terms.dayCount === 'MONTH/12')
+      throw new BankError(
+        'bad_input',
+        `${path}dayCount: an overdraft counts by the day; take another than MONTH/12`,
+      );
+    const optional = {
+      ...(Object.values(late).some(Boolean) && { late }),
+      ...(unarrangedOverdrafts && { unarrangedOverdrafts }),
+    };
+    return { ...terms, from, rate, ...optional };
   }
   const { product, dayCount, rounding, codes, post, compound, payOut, bands } = written;
   const tiers = written.tiers.map((tier, i) => ({

@@ -161,6 +161,7 @@ async function addTerms(
     const all = [...setUp.entered.map(({ terms }) => terms), ...added];
     if (added.some(({ deposit }) => deposit?.penalty) || gainsTaxCode(all))
       await requireVersion(institution, 3);
+    if (added.some((one) => one.unarrangedOverdrafts)) await requireVersion(institution, 4);
     await createCoded(
       institution,
       codes.flatMap(([role, code]) => (role === 'deposit' ? [] : [[role, code] as const])),

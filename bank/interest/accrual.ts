@@ -21,6 +21,8 @@ export interface Pricing {
    * its last day. 0 for an instalment loan.
    */
   readonly dueDate: number;
+  /** True if a rate below 0 counts as 0, as for an overdraft, which never earns the customer interest. */
+  readonly hasZeroFloor?: boolean;
   /**
    * An instalment loan's due days and day count; undefined for a credit line. If `isFixed`,
    * `margin` is the whole rate.
@@ -60,9 +62,9 @@ export interface PrincipalHistory {
  * Returns a loan's yearly rate in millionths under the given product terms. An instalment loan's
  * rate is never negative.
  */
-export function rateOf({ rate }: Terms, { margin, instalments }: Pricing): number {
-  if (instalments === undefined) return rate + margin;
-  return instalments.isFixed ? margin : Math.max(0, rate + margin);
+export function rateOf({ rate }: Terms, { margin, instalments, hasZeroFloor }: Pricing): number {
+  if (instalments === undefined && !hasZeroFloor) return rate + margin;
+  return instalments?.isFixed ? margin : Math.max(0, rate + margin);
 }
 
 /**

@@ -46,6 +46,8 @@ export interface Terms {
    * For deposits: the days after a renewal in which closing costs no penalty. The default is 7.
    */
   readonly graceDays?: number;
+  /** True if current accounts that are overdrawn without ever having had a limit bear this rate. */
+  readonly unarrangedOverdrafts?: boolean;
   /** The rules of a deposit product. Undefined for a loan product. */
   readonly deposit?: DepositRules;
   readonly late?: LateRules;

@@ -9,6 +9,7 @@ import type { BankState } from '../institution/institution.ts';
 import { chargeableOf, endOfCharge, type Pricing, rounded } from '../interest/accrual.ts';
 import { roundingOn, type Terms } from '../interest/terms.ts';
 import { type ChargeState, chargedSoFar, userDataOf } from './charged.ts';
+import type { Facility } from './facility.ts';
 import { fundedRefund } from './funds.ts';
 import type { Loan, LoanBalances } from './loan.ts';
 import type { ChargeBasis } from './uncharged.ts';
@@ -165,7 +166,7 @@ export function chargeAfter(
  * Returns the transfers that refund negative or overcharged interest from the account `from` to the
  * current account, and pay any due interest from it.
  */
-export function refundOf(loan: Loan, from: bigint, amount: bigint): NewTransfer[] {
+export function refundOf(loan: Facility, from: bigint, amount: bigint): NewTransfer[] {
   const current = loan.account('current');
   return [
     loan.transfer(TransferCode.refund, from, current, amount),

@@ -11,6 +11,7 @@ import {
 import { debitBalance, LaterBorrowerCode, TransferCode } from '../basics/chart.ts';
 import { createSpare } from '../basics/create-accounts.ts';
 import { BankError } from '../basics/error.ts';
+import type { Facility } from './facility.ts';
 import type { Loan } from './loan.ts';
 import { nameOf } from './loan.ts';
 
@@ -22,7 +23,7 @@ import { nameOf } from './loan.ts';
  * Returns the unrecovered amount of a written-off loan, or null if it is not written off.
  * `accounts` must include its memo account `writtenOff`, if that exists.
  */
-export function claimIn(loan: Loan, accounts: readonly Account[]): bigint | null {
+export function claimIn(loan: Facility, accounts: readonly Account[]): bigint | null {
   const claimId = loan.account('writtenOff');
   const account = accounts.find(({ id }) => id === claimId);
   return account !== undefined && isClaim(account) ? debitBalance(account) : null;
@@ -85,7 +86,7 @@ export function nothingOwed(loan: Loan): BankError {
  * Returns the memo transfer that changes a written-off loan's unrecovered debt (its claim) by
  * `amount`.
  */
-export function claimTransfer(loan: Loan, amount: bigint): NewTransfer {
+export function claimTransfer(loan: Facility, amount: bigint): NewTransfer {
   const contra = loan.institution.own('arrearsContra');
   return loan.transfer(TransferCode.memo, loan.account('writtenOff'), contra, amount);
 }
@@ -95,7 +96,7 @@ export function claimTransfer(loan: Loan, amount: bigint): NewTransfer {
  * from the current account to income.
  */
 export function transfersOfRecovery(
-  loan: Loan,
+  loan: Facility,
   claim: bigint,
   { id, amount: offered }: { readonly id: bigint; readonly amount: bigint },
 ): NewTransfer[] {
@@ -168,7 +169,7 @@ function rowsOfClaim(loan: Loan): Promise<AccountTransfer[]> {
  * the accounts that were read.
  */
 export function missingMemoAccounts(
-  loan: Loan,
+  loan: Facility,
   transfers: readonly NewTransfer[],
   existing: readonly Account[],
 ): NewAccount[] {
@@ -188,7 +189,7 @@ export function missingMemoAccounts(
 }
 
 export async function createMemoAccounts(
-  loan: Loan,
+  loan: Facility,
   transfers: readonly NewTransfer[],
   existing: readonly Account[],
 ): Promise<void> {

@@ -8,7 +8,7 @@ import type { Loan } from './loan.ts';
 
 /**
  * Checks the net effect of linked transfers on the borrower's current account, whose available
- * balance is `free`. Returns `insufficient_funds` if they take more. Otherwise returns the
+ * balance is `free`. Returns `insufficient_funds` if they take more than that and `allowance`. Otherwise returns the
  * transfers, with debits flagged to overdraw where they would fail individually. Transfers that
  * don't lower the balance overall are never refused.
  */
@@ -16,6 +16,7 @@ export function withinFunds(
   loan: Loan,
   free: bigint,
   transfers: readonly NewTransfer[],
+  allowance = 0n,
 ): NewTransfer[] | BankError {
   const current = loan.account('current');
   let [left, isShort] = [free, false];
@@ -25,8 +26,8 @@ export function withinFunds(
     left -= amount;
     isShort ||= amount > 0n && left < 0n;
   }
-  if (left < 0n && left < free) return shortageOf(loan, free, -left, transfers[0]!);
-  if (!isShort || left < free) return [...transfers];
+  if (left < -allowance && left < free) return shortageOf(loan, free, -left, transfers[0]!);
+  if (!isShort || (left >= 0n && left < free)) return [...transfers];
   // Overdrawing normally needs a special role, but not if credits in the same chain cover the
   // debits.
   return transfers.map((one) =>

@@ -37,6 +37,7 @@ import {
   type LoanContract,
   userDataOfContract,
 } from './contract.ts';
+import type { Facility, FacilityAccount } from './facility.ts';
 
 export interface LoanBalances extends Readonly<Record<Debt, bigint>> {
   readonly current: bigint;
@@ -62,7 +63,7 @@ const AMOUNT_MAX = 10n ** 30n;
  * A borrower's credit line or instalment loan with one institution: its contract and account ids. A
  * borrower's loans share one current account.
  */
-export class Loan {
+export class Loan implements Facility {
   readonly institution: Institution;
   readonly party: bigint;
   readonly chargedSide = 'debits';
@@ -160,7 +161,7 @@ export class Loan {
   }
 
   /** Returns the id of one of the loan's accounts, or of the borrower's current account. */
-  account(name: keyof typeof BorrowerCode | keyof typeof LaterBorrowerCode): bigint {
+  account(name: FacilityAccount): bigint {
     const code = CODES[name];
     const { number = 0, hasSpareCurrent } = this.#stored;
     if (number > 0 && name === 'current') {

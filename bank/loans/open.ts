@@ -23,7 +23,7 @@ import { type ContractData, type LoanContract, needsGuard } from './contract.ts'
 import { findGrant } from './limit.ts';
 import { assertAmount, assertNumber, Loan } from './loan.ts';
 
-export interface NewLoan extends Omit<Pricing, 'instalments' | 'overrides'> {
+export interface NewLoan extends Omit<Pricing, 'instalments' | 'overrides' | 'hasZeroFloor'> {
   readonly party: bigint;
   /** The credit limit: the most principal that the borrower may owe, in minor units. */
   readonly limit: bigint;

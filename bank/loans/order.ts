@@ -12,7 +12,8 @@ import { orderIdOf, TransferCode } from '../basics/chart.ts';
 import { type Day, formatDay } from '../basics/dates.ts';
 import { BankError } from '../basics/error.ts';
 import { findRow } from '../basics/find-row.ts';
-import { assertAmount, idUsed, type Loan } from './loan.ts';
+import type { Facility } from './facility.ts';
+import { assertAmount, idUsed } from './loan.ts';
 
 // A command on a loan (an order), such as a repayment, is one atomic chain of transfers in the
 // loan's unit. Its first transfer (`head`) is the idempotency record: it has the caller's id, and
@@ -84,7 +85,12 @@ const HEAD_FIELDS = [
  * Returns a transfer of 0 on the loan's account for undrawn credit that only stores data. Most
  * commands on a loan begin with one that has the caller's id, for idempotency.
  */
-export function dataRecord(loan: Loan, code: number, id: bigint, userData128: bigint): NewTransfer {
+export function dataRecord(
+  loan: Facility,
+  code: number,
+  id: bigint,
+  userData128: bigint,
+): NewTransfer {
   const granted = loan.institution.own('granted');
   return { ...loan.transfer(code, granted, loan.account('undrawn'), 0n), id, userData128 };
 }
@@ -118,7 +124,7 @@ export function hasContent(note: OrderNote | undefined): note is OrderNote {
  * the current account, or else to the first. The first transfer must have the command's id.
  */
 export function withNote(
-  loan: Loan,
+  loan: Facility,
   transfers: readonly NewTransfer[],
   note: OrderNote | undefined,
   valueDay: Day,
@@ -141,11 +147,11 @@ export function withNote(
  * by sending that transfer with an invalid timeout: the ledger checks the id first, then refuses it
  * without using up the id. That needs only the loan's unit, whereas a lookup needs all units.
  */
-export async function isIdBooked(loan: Loan, head: NewTransfer): Promise<boolean> {
+export async function isIdBooked(loan: Facility, head: NewTransfer): Promise<boolean> {
   return isTaken(await statusOfId(loan, head));
 }
 
-async function statusOfId({ institution }: Loan, head: NewTransfer): Promise<string> {
+async function statusOfId({ institution }: Facility, head: NewTransfer): Promise<string> {
   return (await institution.client.transfer({ ...head, timeout: 1 })).status;
 }
 
@@ -163,7 +169,7 @@ export function isTaken(status: string): boolean {
  * information (`note`). The notes' value dates may differ, because a retry may come after midnight.
  */
 export async function bookedBefore(
-  loan: Loan,
+  loan: Facility,
   head: NewTransfer,
   note: OrderNote | undefined,
   existing?: Transfer,

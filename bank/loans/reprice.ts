@@ -1,35 +1,60 @@
-// Applies retroactive rates to a credit line, by charging or refunding the difference in interest
-// on each day's principal. The accruals of closed days stay as they are, so the difference goes
-// straight to income.
+// Applies retroactive rates to a credit line or an overdraft, by charging or refunding the difference
+// in interest on each day's principal. The accruals of closed days stay as they are, so the
+// difference goes straight to income.
 import type { NewTransfer } from '../../client/index.ts';
 import { TransferCode } from '../basics/chart.ts';
+import type { Day } from '../basics/dates.ts';
 import { bookOnce } from '../basics/derived-id.ts';
 import type { BankState } from '../institution/institution.ts';
 import { interestOf, type PrincipalHistory, rounded } from '../interest/accrual.ts';
 import { type Terms, withBackdated } from '../interest/terms.ts';
 import { refundOf } from './charge.ts';
 import { readCredit } from './credit.ts';
+import type { Facility } from './facility.ts';
 import { fundedRefund } from './funds.ts';
 import type { Loan } from './loan.ts';
 import { principalsSince } from './uncharged.ts';
 
+/** The steps in which repricing a credit line differs from repricing an overdraft. */
+interface Repricing {
+  /** Reads the principal's history from the day `first` on. Null if the debt is written off. */
+  principalSince(first: Day): Promise<PrincipalHistory | null>;
+  /** Returns the transfers to send for a refund that `refundOf` has built. */
+  refunding(refund: readonly NewTransfer[]): Promise<NewTransfer[]>;
+}
+
+/** Applies backdated rates to a credit line. Returns whether this call booked anything. */
+export function repriceLine(loan: Loan, present: BankState): Promise<boolean> {
+  return reprice(loan, present, {
+    async principalSince(first) {
+      if ((await readCredit(loan)).claim !== null) return null;
+      return (await principalsSince([loan], [first], present.today))[0]!;
+    },
+    refunding: (refund) => fundedRefund(loan, refund),
+  });
+}
+
 /**
- * Books the difference in interest for each retroactively entered rate of a credit line's product,
+ * Books the difference in interest for each retroactively entered rate of a facility's product,
  * exactly once. Returns whether this call booked any.
  */
-export async function repriceLine(loan: Loan, present: BankState): Promise<boolean> {
-  const { terms, backdated, today } = present;
+export async function reprice(
+  loan: Facility,
+  present: BankState,
+  steps: Repricing,
+): Promise<boolean> {
+  const { terms, backdated } = present;
   const { product, firstDay } = loan.contract;
   let isNew = false;
   for (const [i, rate] of backdated.entries()) {
     if (rate.product !== product || rate.to <= firstDay) continue;
-    if ((await readCredit(loan)).claim !== null) break;
-    const [principal] = await principalsSince([loan], [Math.max(rate.from, firstDay)], today);
+    const principal = await steps.principalSince(Math.max(rate.from, firstDay));
+    if (principal === null) break;
     const [was, is] = [i, i + 1].map((count) =>
       withBackdated(terms, backdated.slice(0, count), product),
     );
-    const [first, ...refund] = transfersOfRepricing(loan, was!, is!, principal!, present);
-    const others = await fundedRefund(loan, refund);
+    const [first, ...refund] = transfersOfRepricing(loan, was!, is!, principal, present);
+    const others = await steps.refunding(refund);
     const account = loan.account('interestDue');
     // Stored ids derive from this name, so it must never change.
     const once = {
@@ -43,12 +68,12 @@ export async function repriceLine(loan: Loan, present: BankState): Promise<boole
 }
 
 /**
- * Returns the transfers that charge or refund a credit line's difference in interest between the
+ * Returns the transfers that charge or refund a facility's difference in interest between the
  * old terms `was` and the new terms `is`. The first stores the signed difference in `userData128`.
  * A refund is credited to the current account, and pays any due interest.
  */
 export function transfersOfRepricing(
-  loan: Loan,
+  loan: Facility,
   was: readonly Terms[],
   is: readonly Terms[],
   principal: PrincipalHistory,

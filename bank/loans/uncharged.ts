@@ -29,6 +29,14 @@ export function netPrincipal({ opening, movements }: PrincipalHistory): bigint {
   return movements.reduce((sum, { amount }) => sum + amount, opening);
 }
 
+/** Returns the balance that bears interest on `day`. */
+export function balanceOn({ opening, movements }: PrincipalHistory, day: Day): bigint {
+  return netPrincipal({
+    opening,
+    movements: movements.filter(({ countsFrom }) => countsFrom <= day),
+  });
+}
+
 /** Splits loans or deposits into batches that one request can read. */
 export function inBatches<Item extends InterestBearer>(loans: readonly Item[]): Item[][] {
   return batchesOf(loans, BATCH_LOANS);

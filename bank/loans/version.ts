@@ -2,7 +2,7 @@ import type { Account, NewTransfer, TransferResult } from '../../client/index.ts
 import { TransferCode } from '../basics/chart.ts';
 import { derivedId, isDerivedFrom, type OnceKey, sendOnce } from '../basics/derived-id.ts';
 import { BusyError } from '../basics/error.ts';
-import type { Loan } from './loan.ts';
+import type { Facility } from './facility.ts';
 
 // Optimistic concurrency for loans. Most commands compute their transfers from what they have read,
 // so a concurrent command would make them wrong. Their atomic chain therefore contains a version
@@ -35,7 +35,7 @@ export interface LoanVersion {
  * Reads the version number that the next command on the loan must take (optimistic concurrency).
  * Read it before all other state that the command depends on.
  */
-export async function nextVersion(loan: Loan): Promise<LoanVersion> {
+export async function nextVersion(loan: Facility): Promise<LoanVersion> {
   const query = { code: TransferCode.turn, reversed: true, limit: 1 };
   const { client } = loan.institution;
   const account = loan.account('undrawn');
@@ -53,7 +53,7 @@ export async function nextVersion(loan: Loan): Promise<LoanVersion> {
  * Returns the transfer of 0 that takes the loan's next version number. Linked with a command's
  * transfers, it acts as an optimistic lock.
  */
-export function versionRecord(loan: Loan, { number, undrawn }: LoanVersion): NewTransfer {
+export function versionRecord(loan: Facility, { number, undrawn }: LoanVersion): NewTransfer {
   const record = loan.transfer(TransferCode.turn, loan.institution.own('granted'), undrawn.id, 0n);
   return { ...record, userData32: number };
 }
@@ -64,7 +64,7 @@ export function versionRecord(loan: Loan, { number, undrawn }: LoanVersion): New
  * `READ_AGAIN` if another command took that version first.
  */
 export async function sendAsVersion(
-  loan: Loan,
+  loan: Facility,
   version: LoanVersion,
   transfers: readonly NewTransfer[],
   record = versionRecord(loan, version),
@@ -78,7 +78,7 @@ export async function sendAsVersion(
  * version number. Only one transfer can get that id, so it acts as an optimistic lock.
  */
 export function sendRecord(
-  loan: Loan,
+  loan: Facility,
   version: LoanVersion,
   transfers: readonly NewTransfer[],
   at: number,
@@ -91,7 +91,7 @@ export function sendRecord(
  * is the first of a series of candidates: later ones are used only if it has failed before, or
  * another program has taken it.
  */
-export function firstIdOfVersion(loan: Loan, version: LoanVersion): bigint {
+export function firstIdOfVersion(loan: Facility, version: LoanVersion): bigint {
   const { day, name } = versionKeyOf(loan, version);
   return derivedId(day, name, 0);
 }
@@ -100,7 +100,7 @@ export function firstIdOfVersion(loan: Loan, version: LoanVersion): bigint {
  * Returns the idempotency key of the transfer that takes this version number of a loan. Stored ids
  * derive from it, so never change the name.
  */
-function versionKeyOf(loan: Loan, { number, undrawn: { id: account } }: LoanVersion): OnceKey {
+function versionKeyOf(loan: Facility, { number, undrawn: { id: account } }: LoanVersion): OnceKey {
   return { day: loan.openedOn, name: `turn ${number} of account ${account}`, account };
 }
 

@@ -15,13 +15,14 @@ import {
 import { creditTransfers } from './credit.ts';
 import { chargeAtOnce, correctionOf } from './difference.ts';
 import { bookDraft, type LineState } from './draft.ts';
+import type { Facility } from './facility.ts';
 import { limitsOf } from './limit.ts';
 import { ACCOUNT_OF_DEBT, type Loan } from './loan.ts';
 import { dataRecord, type Order, type Receipt } from './order.ts';
 
 export type WriteOff = Omit<Order, 'amount'>;
 
-export function headOfWriteOff(loan: Loan, id: bigint): NewTransfer {
+export function headOfWriteOff(loan: Facility, id: bigint): NewTransfer {
   return dataRecord(loan, TransferCode.writeOff, id, 0n);
 }
 

@@ -2,52 +2,92 @@
 // account doesn't affect. It is collected from the current account at once, or as soon as the
 // freeze is lifted.
 import { type NewTransfer, TransferFlag } from '../../client/index.ts';
+import { max, min, sum } from '../basics/bigint.ts';
 import { debitBalance, TransferCode } from '../basics/chart.ts';
-import type { Day } from '../basics/dates.ts';
+import { type Day, daysFrom } from '../basics/dates.ts';
 import { derivedId, type OnceKey } from '../basics/derived-id.ts';
-import type { BankState, Institution } from '../institution/institution.ts';
+import type { BankState } from '../institution/institution.ts';
+import { EXACT_UNIT, endOfCharge, interestOf, rounded } from '../interest/accrual.ts';
 import type { Terms } from '../interest/terms.ts';
 import { chargeAfter, type InterestCharge } from '../loans/charge.ts';
 import { type ChargeState, chargedSoFar, userDataOf } from '../loans/charged.ts';
-import { type AccountFunds, endOfLimit } from './limit.ts';
-import { Overdraft } from './overdraft.ts';
-import { type OverdraftUse, principalOf, usedOn, usesThrough } from './use.ts';
+import { carryAfter } from '../value-dates/shifts.ts';
+import { type OverdraftHistory, principalOver } from './history.ts';
+import type { Overdraft } from './overdraft.ts';
+import { historiesThrough } from './use.ts';
 
-/**
- * Computes the interest charges that are not yet booked for an overdraft, up to day `last`, from
- * its daily overdrawn amounts (`uses`). Each charge starts on an overdrawn day, so an unused limit
- * has none.
- */
-export function chargesOf(
-  loan: Overdraft,
-  { through, carried, dropped }: ChargeState,
-  uses: readonly OverdraftUse[],
-  last: Day,
-  terms: readonly Terms[],
-): InterestCharge[] {
-  const first =
-    usedOn(uses, through + 1) > 0n
-      ? through + 1
-      : uses.find(({ day, amount }) => day > through && amount > 0n)?.day;
-  if (first === undefined || first > last) return [];
-  const charged = { through: first - 1, carried, dropped };
-  const charge = chargeAfter({ loan, principal: principalOf(uses), charged }, last, terms);
-  return [charge, ...chargesOf(loan, charge.next, uses, last, terms)];
+/** An interest charge on an overdraft. What is neither `suspended` nor `corrected` was accrued. */
+export interface OverdraftCharge extends InterestCharge {
+  /** The part of `amount` for days on non-accrual, which is no income until it is paid. */
+  readonly suspended: bigint;
+  /** The part of `amount` by which corrected value dates differ from the accruals, usually below 0. */
+  readonly corrected: bigint;
 }
 
 /**
- * Builds the transfer that charges overdraft interest, and its idempotency key. The id is a hash of
- * `name` and the charge's first day, so no day is charged twice. The text of `name` must therefore
- * never change.
+ * Computes the interest charges that are not yet booked for an overdraft, up to day `last`. Each
+ * charge starts on an overdrawn day, so an unused limit has none.
  */
-export function chargeOf(overdraft: Overdraft, charge: InterestCharge): [OnceKey, NewTransfer] {
-  const { first: day, amount, next } = charge;
+export function chargesOf(
+  loan: Overdraft,
+  state: ChargeState,
+  history: OverdraftHistory,
+  last: Day,
+  terms: readonly Terms[],
+): OverdraftCharge[] {
+  const { contract } = loan;
+  const carry = carryAfter(history.corrections, state.through);
+  const isUsed = (day: Day) => history.bookedOn(day).amount + history.owedOn(day) > 0n;
+  const first =
+    carry >= EXACT_UNIT ? state.through + 1 : daysFrom(state.through + 1, last).find(isUsed);
+  if (first === undefined || first > last) return [];
+  const through = endOfCharge(contract, first, last);
+  const principal = principalOver(first, through, (day) => history.owedOn(day));
+  const charged = { ...state, through: first - 1, carried: state.carried + carry };
+  const { amount, next } = chargeAfter({ loan, principal, charged }, last, terms);
+
+  const exactOn = (amountOn: (day: Day) => bigint) =>
+    interestOf(terms, contract, principalOver(first, through, amountOn), first, through);
+  const isNonAccrual = (day: Day) => history.isNonAccrualOn(day, terms, contract.product);
+  const exactAccrued = exactOn((day) => history.accruingOn(day, terms, contract.product));
+  const exactAccruable = exactOn((day) => (isNonAccrual(day) ? 0n : history.owedOn(day)));
+  const exactSuspended = exactOn((day) => (isNonAccrual(day) ? history.owedOn(day) : 0n));
+  const suspended = min(amount, rounded(exactSuspended, 'even').amount);
+  const corrected = min(amount - suspended, rounded(exactAccruable - exactAccrued, 'even').amount);
+  const cleared = (amount - suspended - corrected) * EXACT_UNIT;
+  const dropped = state.carried + state.dropped + exactAccrued - cleared - next.carried;
+  const charge = { first, amount, suspended, corrected, next: { ...next, dropped } };
+  return [charge, ...chargesOf(loan, charge.next, history, last, terms)];
+}
+
+/**
+ * Builds the linked transfers that charge overdraft interest, and their idempotency key. The first
+ * id is a hash of `name` and the charge's first day, so no day is charged twice. The text of `name`
+ * must therefore never change.
+ */
+export function chargeOf(
+  overdraft: Overdraft,
+  charge: OverdraftCharge,
+): [OnceKey, NewTransfer, NewTransfer[]] {
+  const { first: day, amount, suspended, corrected, next } = charge;
+  const { institution } = overdraft;
   const account = overdraft.account('interestDue');
   const name = `the charge of account ${account}`;
-  const transfer = overdraft.transfer(TransferCode.charge, derivedId(day, name, 0), amount);
+  const from = (code: number, source: bigint, part: bigint) =>
+    overdraft.transfer(code, account, source, part);
+  const head = from(
+    TransferCode.charge,
+    institution.own('accrued'),
+    amount - suspended - corrected,
+  );
+  const others = [
+    from(TransferCode.suspended, overdraft.account('suspense'), suspended),
+    from(TransferCode.adjustment, institution.own('interestIncome'), corrected),
+  ];
   return [
     { day, name, account },
-    { ...transfer, ...userDataOf(day, next) },
+    { ...head, ...userDataOf(day, next), id: derivedId(day, name, 0) },
+    others.filter((one) => one.amount > 0n),
   ];
 }
 
@@ -56,45 +96,37 @@ export function chargeOf(overdraft: Overdraft, charge: InterestCharge): [OnceKey
  * transfer, so concurrent collectors never take more than is due.
  */
 export function paymentOf(overdraft: Overdraft, amount: bigint, flags = 0): NewTransfer {
-  const id = overdraft.institution.clock.newId();
-  return {
-    ...overdraft.transfer(TransferCode.overdraftInterest, id, amount),
-    debitAccountId: overdraft.account('principal'),
-    creditAccountId: overdraft.account('interestDue'),
-    flags: TransferFlag.balancingCredit | flags,
-  };
+  const [current, due] = [overdraft.account('current'), overdraft.account('interestDue')];
+  const payment = overdraft.transfer(TransferCode.overdraftInterest, current, due, amount);
+  return { ...payment, flags: TransferFlag.balancingCredit | flags };
 }
 
-export interface OverdraftEnding {
-  /**
-   * The overdraft interest that `transfers` collect from the current account: all that is unpaid
-   * for closed days.
-   */
+/** An overdraft's interest for all closed days that has not been collected. */
+export interface UnpaidInterest {
   readonly interest: bigint;
-  readonly transfers: readonly NewTransfer[];
+  /** The part of `interest` that `charging` puts into suspense. */
+  readonly suspended: bigint;
+  /**
+   * The transfers that charge the days that are not charged yet. If end-of-day processing does so
+   * first, they fail with `exists`, and the caller must read again.
+   */
+  readonly charging: readonly NewTransfer[];
 }
 
-/**
- * Builds the linked transfers that collect an account's final overdraft interest and remove its
- * limit, even one that another program set. They fail if the customer's own money doesn't cover the
- * interest. If end-of-day processing charges that interest first, they fail with `exists`, and the
- * caller must read again.
- */
-export async function endingOfOverdraft(
-  institution: Institution,
+export async function unpaidInterestOf(
+  overdraft: Overdraft,
   present: BankState,
-  funds: AccountFunds,
-): Promise<OverdraftEnding> {
-  const ending = endOfLimit(institution, funds);
-  const party = funds.account.id >> 64n;
-  const overdraft = funds.lender ? await Overdraft.find(institution, present, party) : null;
-  if (overdraft === null) return { interest: 0n, transfers: ending };
-  const { today, terms } = present;
+): Promise<UnpaidInterest> {
+  const last = present.today - 1;
   const charged = (await chargedSoFar([overdraft]))[0]!;
-  const [uses] = await usesThrough([overdraft], [charged.through + 1], today - 1, today);
-  const charges = chargesOf(overdraft, charged, uses!, today - 1, terms);
-  const interest = charges.reduce((sum, { amount }) => sum + amount, debitBalance(charged.account));
-  const payment = interest > 0n ? [paymentOf(overdraft, interest)] : [];
-  const posting = [...charges.map((one) => chargeOf(overdraft, one)[1]), ...payment];
-  return { interest, transfers: [...posting, ...ending] };
+  const [history] = await historiesThrough([overdraft], [charged.through + 1], last, present);
+  const charges = chargesOf(overdraft, charged, history!, last, present.terms);
+  return {
+    interest: max(0n, debitBalance(charged.account)) + sum(charges.map(({ amount }) => amount)),
+    suspended: sum(charges.map(({ suspended }) => suspended)),
+    charging: charges.flatMap((charge) => {
+      const [, head, others] = chargeOf(overdraft, charge);
+      return [head, ...others];
+    }),
+  };
 }

@@ -9,19 +9,18 @@ import {
   type Account,
   AccountFlag,
   AMOUNT_ALL,
-  ArchivedError,
   limitAccountId,
   type NewTransfer,
+  ownBalanceOf,
   pending,
   TransferFlag,
   voidOf,
 } from '../../client/index.ts';
-import { min } from '../basics/bigint.ts';
-import { debitBalance, TransferCode } from '../basics/chart.ts';
-import { CHAIN_MAX } from '../basics/derived-id.ts';
+import { debitBalance, OverdraftCode, TransferCode } from '../basics/chart.ts';
+import { createUnlessTaken } from '../basics/create-accounts.ts';
+import { idsTaken } from '../customers/current.ts';
 import type { Institution } from '../institution/institution.ts';
 import type { PrincipalHistory } from '../interest/accrual.ts';
-import { otherOf, seenBy } from '../statements/rows.ts';
 
 /**
  * An account and its overdraft limit, read at one instant. `lender` is the account that funds the
@@ -51,64 +50,19 @@ export async function readFunds(
   const byId = new Map(own.map((one) => [one.id, one]));
   return ids.map((id) => {
     const [account, lender] = [byId.get(id)!, byId.get(limitAccountId(id))];
-    const limit = lender === undefined ? 0n : debitBalance(lender);
-    return { account, lender, limit, balance: -debitBalance(account) - limit };
+    return { account, lender, ...ownBalanceOf(account, lender) };
   });
 }
 
-/**
- * Returns how much of an overdraft limit is in use, counting holds. If an amount on the account is
- * frozen (blocked), it claims the customer's own money that was there at the freeze or arrived
- * later, after older freezes and holds. So whatever the customer has spent of that money counts as
- * drawn from the limit.
- */
-export async function usedOf(institution: Institution, funds: AccountFunds): Promise<bigint> {
-  const { account, lender, balance } = funds;
-  const hasBlocks = lender !== undefined && account.flags & AccountFlag.amountBlocked;
-  const blocks = hasBlocks
-    ? await Array.fromAsync(institution.client.statement(account.id, { blocks: true }))
-    : [];
-  const held = blocks.reduce((sum, { amount }) => sum - amount, account.debitsPending);
-  let free = balance - held;
-  for (const { amount, bookedTimestamp } of blocks) {
-    const left = free + (await spentSince(institution, account, bookedTimestamp));
-    if (left > 0n) free -= min(left, amount);
-  }
-  return free < 0n ? -free : 0n;
-}
-
-/**
- * Returns the money spent from an account since timestamp `from`, at which an amount on it was
- * frozen. A hold counts when it is made, unless it replaces a hold from before `from` in one linked
- * chain. Each linked chain is netted, so money that only passes through is not spent. Archived
- * transfers count as 0.
- */
-async function spentSince(
+/** Creates the account that lends a current account its limit, unless it exists. */
+export async function createLender(
   { client }: Institution,
-  account: Account,
-  from: bigint,
-): Promise<bigint> {
-  const changes: bigint[] = [];
-  const newer = new Set<bigint>();
-  let [chainEnd, endsOlder] = [0n, false];
-  try {
-    for await (const row of client.statement(account.id, { from })) {
-      const isChained = row.timestamp < chainEnd;
-      const isPayment =
-        row.debitAccountId === account.id && !(row.flags & TransferFlag.blockingAmount);
-      const isOfOlder = isPayment && row.pendingId !== 0n && !newer.has(row.pendingId);
-      endsOlder = isOfOlder || (isChained && endsOlder);
-      if (isPayment && row.flags & TransferFlag.pending && !endsOlder) newer.add(row.id);
-      const held = newer.has(row.id) && row.pendingState === 'pending' ? row.amount : 0n;
-      const counts = !isOfOlder && otherOf(account, row) !== limitAccountId(account.id);
-      const change = counts ? seenBy(account.id, row).change - held : 0n;
-      changes.push((isChained ? changes.pop()! : 0n) + change);
-      chainEnd = row.flags & TransferFlag.linked ? row.timestamp + CHAIN_MAX : 0n;
-    }
-  } catch (error) {
-    if (!(error instanceof ArchivedError)) throw error;
-  }
-  return changes.reduce((sum, change) => sum - min(change, 0n), 0n);
+  { id, ledger }: Pick<Account, 'id' | 'ledger'>,
+): Promise<void> {
+  const flags = AccountFlag.creditsMustNotExceedDebits;
+  const lender = { id: limitAccountId(id), ledger, code: OverdraftCode.overdraftLimit, flags };
+  if (!(await createUnlessTaken(client, "the limit's account", [lender], { isSpare: false })))
+    idsTaken(id >> 64n);
 }
 
 /**

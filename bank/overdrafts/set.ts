@@ -1,32 +1,26 @@
-import {
-  type Account,
-  AccountFlag,
-  availableOf,
-  formatId,
-  isChainDone,
-  limitAccountId,
-  type NewTransfer,
-  TransferFlag,
-} from '../../client/index.ts';
+import { chain, formatId, limitAccountId } from '../../client/index.ts';
+import { arrearsOf } from '../arrears/borrower.ts';
+import { pastDueOf } from '../arrears/past-due.ts';
 import { blockOn } from '../basics/blocked.ts';
-import { OverdraftCode, TransferCode } from '../basics/chart.ts';
-import { createSpare, createUnlessTaken } from '../basics/create-accounts.ts';
-import { sendOnce } from '../basics/derived-id.ts';
+import { TransferCode } from '../basics/chart.ts';
+import { createSpare } from '../basics/create-accounts.ts';
 import { BankError, reasonOf, refused } from '../basics/error.ts';
 import { assertOpen } from '../customers/closed.ts';
-import { assertParty, findCurrent, idsTaken } from '../customers/current.ts';
+import { assertParty, findCurrent } from '../customers/current.ts';
 import { businessDay } from '../institution/calendar.ts';
 import { BANK_CHART, chartOf, OVERDRAFT_CODES } from '../institution/chart.ts';
 import type { BankState, Institution } from '../institution/institution.ts';
-import { needVersion } from '../institution/version.ts';
+import { enterVersion, needVersion } from '../institution/version.ts';
 import { termsOn } from '../interest/terms.ts';
 import { assertAmount, idUsed, isWithinLimits } from '../loans/loan.ts';
 import { termsToOpenWith } from '../loans/open.ts';
 import { assertId } from '../loans/order.ts';
-import { untilBooked } from '../loans/version.ts';
-import { endingOfOverdraft } from './interest.ts';
-import { type AccountFunds, changeOf, readFunds, usedOf } from './limit.ts';
+import { nextVersion, READ_AGAIN, sendAsVersion, untilBooked } from '../loans/version.ts';
+import { unpaidInterestOf } from './interest.ts';
+import { type AccountFunds, changeOf, createLender, readFunds } from './limit.ts';
+import { transfersToLimit } from './limit-cut.ts';
 import { Overdraft } from './overdraft.ts';
+import { claimOf } from './write-off.ts';
 
 export interface NewOverdraft {
   /**
@@ -34,11 +28,11 @@ export interface NewOverdraft {
    * must have a current account.
    */
   readonly party: bigint;
-  /** The new overdraft limit, in minor units. 0 removes it. */
+  /** The new overdraft limit, in minor units. It may be below what is used, and 0 removes it. */
   readonly limit: bigint;
   /**
    * The loan product that sets the interest rate. Defaults to the product of the existing
-   * overdraft, or else to the only suitable one.
+   * overdraft, or else to the only suitable one. With a limit of 0, it makes an account that never had a limit bear interest when it is overdrawn.
    */
   readonly product?: number | undefined;
   /**
@@ -63,9 +57,17 @@ export interface OverdraftStanding {
   readonly product: number | null;
   /** Interest for closed days that has not been collected from the account yet. */
   readonly interest: bigint;
+  /** Days since the account went beyond its limit, or since unpaid interest fell due. */
+  readonly daysPastDue: number;
+  /** The excess over the limit, plus interest that is due and unpaid. */
+  readonly due: bigint;
+  /** The written-off debt that is not recovered. */
+  readonly claim: bigint;
 }
 
 const WHAT = 'the overdraft limit';
+/** Statuses that mean that a block was set or lifted since the account was read. */
+const RACES = /^(debit_account_blocked|pending_transfer_already)/;
 
 export async function overdraftOf(
   institution: Institution,
@@ -73,10 +75,17 @@ export async function overdraftOf(
 ): Promise<OverdraftStanding> {
   const [present, funds] = await Promise.all([institution.present(), fundsOf(institution, party)]);
   const overdraft = await Overdraft.find(institution, present, party);
-  const { interest } = await endingOfOverdraft(institution, present, funds);
   const { account, limit, balance } = funds;
-  const product = overdraft?.contract.product ?? null;
-  return { accountId: account.id, limit, balance, product, interest };
+  const standing = { accountId: account.id, limit, balance };
+  if (overdraft === null)
+    return { ...standing, product: null, interest: 0n, daysPastDue: 0, due: 0n, claim: 0n };
+  const [{ interest }, [pastDue], claim] = await Promise.all([
+    unpaidInterestOf(overdraft, present),
+    pastDueOf([overdraft], present),
+    claimOf(overdraft),
+  ]);
+  const { days: daysPastDue, amount: due } = pastDue!;
+  return { ...standing, product: overdraft.contract.product, interest, daysPastDue, due, claim };
 }
 
 /**
@@ -91,6 +100,7 @@ export async function setOverdraft(
   if (limit < 0n) throw new BankError('bad_input', 'limit: must be 0 or more');
   if (limit > 0n) assertAmount('limit', limit);
   if (id !== undefined) assertId('id', id);
+  assertParty('customer', party);
   const isNew = await untilBooked(WHAT, () => book(institution, request));
   return { ...(await overdraftOf(institution, party)), isNew };
 }
@@ -102,7 +112,10 @@ export async function setOverdraft(
 async function book(institution: Institution, request: NewOverdraft): Promise<boolean | null> {
   const { client, clock, ledger } = institution;
   const { party, limit, id } = request;
-  const [present, funds] = await Promise.all([institution.present(), fundsOf(institution, party)]);
+  const present = await institution.present();
+  const existing = await Overdraft.find(institution, present, party);
+  let version = existing && (await nextVersion(existing));
+  const funds = await fundsOf(institution, party);
   const { account, lender } = funds;
   const head = {
     id: id ?? clock.newId(),
@@ -113,7 +126,6 @@ async function book(institution: Institution, request: NewOverdraft): Promise<bo
     code: TransferCode.overdraftOrder,
     userData128: limit,
   };
-  const existing = await Overdraft.find(institution, present, party);
   const product = productOf(institution, present, existing, request);
   const [booked] = id === undefined ? [] : await client.lookupTransfers([id]);
   if (booked?.creditAccountId === head.creditAccountId && booked.userData128 === limit)
@@ -121,22 +133,31 @@ async function book(institution: Institution, request: NewOverdraft): Promise<bo
   if (booked !== undefined) throw idUsed(id!, 'used for something else');
   if (limit === funds.limit && product === null && id === undefined) return false;
   assertOpen('customer', account);
-  const change = await checkedChange(institution, funds, limit);
+  if (limit > funds.limit)
+    await assertMayRise(institution, funds, product ?? existing!.contract.product);
+  const changes = await transfersToLimit(institution, funds, limit);
+  const isReserved = changes.some(({ code }) => code === TransferCode.limitCut);
+  // End-of-day processing books a reserved cut, and finds only accounts with an overdraft.
+  if (isReserved && existing === null && product === null)
+    throw refused(WHAT, [{ status: 'debit_account_blocked' }]);
   if (product !== null) await assertCharted(institution).then(() => needVersion(institution, 3));
+  if (isReserved || (limit < funds.limit && limit < -funds.balance))
+    await needVersion(institution, 4);
+  else if (product !== null) await enterVersion(institution, 4);
   if (lender === undefined) await createLender(institution, account);
+  let overdraft = existing;
   if (product !== null) {
     const made = Overdraft.newAccount(institution, account.id, product, present.today);
     await createSpare(client, "the overdraft's account", [made]);
+    overdraft = (await Overdraft.find(institution, present, party))!;
+    version = { ...(await nextVersion(overdraft)), number: 0 };
   }
-  // Optimistic concurrency: the limit account's sums only grow, so they serve as a version. Of 2
-  // requests that read the same sums, the ledger books one.
-  const name = `the limit of account ${account.id} after ${lender?.debitsPosted ?? 0}/${lender?.creditsPosted ?? 0}`;
-  const once = { day: 0, name, account: head.creditAccountId };
-  const version = { ...head, code: TransferCode.overdraftLimit, userData128: 0n };
-  if (change === null) return isWithinLimits(WHAT, head.id, [await client.transfer(head)]);
-  const results = await sendOnce(institution, once, [head, version, change], 1);
-  const isOvertaken = !isChainDone(results) && /^exists($|_with)/.test(reasonOf(results));
-  return !isOvertaken && isWithinLimits(WHAT, head.id, results) ? true : null;
+  if (changes.length === 0) return isWithinLimits(WHAT, head.id, [await client.transfer(head)]);
+  const results = await (overdraft === null
+    ? client.createTransfers(chain([head, ...changes]))
+    : sendAsVersion(overdraft, version!, [head, ...changes]));
+  if (results === READ_AGAIN || RACES.test(reasonOf(results))) return READ_AGAIN;
+  return isWithinLimits(WHAT, head.id, results) || READ_AGAIN;
 }
 
 async function assertCharted(institution: Institution): Promise<void> {
@@ -161,7 +182,7 @@ async function fundsOf(institution: Institution, party: bigint): Promise<Account
 
 /**
  * Returns the loan product that sets the rate of the overdraft that this request creates. Returns
- * null if it creates none, because the account already has one or the limit is 0.
+ * null if it creates none, because the account already has one, or the limit is 0 and no product is named.
  */
 function productOf(
   institution: Institution,
@@ -175,7 +196,7 @@ function productOf(
       'account_differs',
       `product: the account's overdraft has product ${existing.contract.product} for good; leave it out`,
     );
-  if (existing !== null || limit === 0n) return null;
+  if (existing !== null || (limit === 0n && product === undefined)) return null;
   const day = businessDay(institution, present.today);
   const fitting = [...new Set(present.terms.map((one) => one.product))].filter((one) => {
     const terms = termsOn(present.terms, one, day);
@@ -194,35 +215,15 @@ function productOf(
   );
 }
 
-/**
- * Returns the transfer that changes the overdraft limit to `limit`, or null if it already has that
- * value. Throws if the account doesn't allow the change.
- */
-async function checkedChange(
+/** Throws unless the account may get a higher limit. */
+async function assertMayRise(
   institution: Institution,
-  funds: AccountFunds,
-  limit: bigint,
-): Promise<NewTransfer | null> {
-  const { account } = funds;
-  if (limit > 0n && account.flags & AccountFlag.closed)
-    throw refused(WHAT, [{ status: 'credit_account_already_closed' }]);
-  if (limit === funds.limit) return null;
-  const change = changeOf(institution, account, limit - funds.limit);
-  const block = blockOn(WHAT, [change], [account]);
-  if (block !== null) throw block;
-  if (limit > funds.limit || change.amount <= availableOf(account)) return change;
-  const used = await usedOf(institution, funds);
-  // A blocked amount above the balance would stop the transfer, although it uses none of the limit.
-  if (used <= limit) return { ...change, flags: TransferFlag.overdrawing };
-  throw new BankError(
-    'over_limit',
-    `limit: ${institution.amountText(used)} are used, with holds; take at least that, or have ${institution.amountText(used - limit)} paid in first`,
-  );
-}
-
-async function createLender({ client }: Institution, { id, ledger }: Account): Promise<void> {
-  const flags = AccountFlag.creditsMustNotExceedDebits;
-  const lender = { id: limitAccountId(id), ledger, code: OverdraftCode.overdraftLimit, flags };
-  if (!(await createUnlessTaken(client, "the limit's account", [lender], { isSpare: false })))
-    idsTaken(id >> 64n);
+  { account }: AccountFunds,
+  product: number,
+): Promise<void> {
+  const party = account.id >> 64n;
+  const refusal =
+    blockOn(WHAT, [changeOf(institution, account, 1n)], [account]) ??
+    (await arrearsOf(institution, party, product, 'overdraft'));
+  if (refusal !== null) throw refusal;
 }

@@ -1,21 +1,28 @@
-import { type Account, AccountFlag, ArchivedError, limitAccountId } from '../../client/index.ts';
+import {
+  type Account,
+  AccountFlag,
+  ArchivedError,
+  limitAccountId,
+  ownBalanceOf,
+} from '../../client/index.ts';
 import { isLimitId } from '../../client/statement.ts';
-import { addTo } from '../basics/bigint.ts';
-import { BorrowerCode, CLEARING, debitBalance, OverdraftCode } from '../basics/chart.ts';
+import { addTo, max } from '../basics/bigint.ts';
+import { BorrowerCode, CLEARING, debitBalance, OverdraftCode, OwnCode } from '../basics/chart.ts';
 import type { Day } from '../basics/dates.ts';
 import { forAccountsAt } from '../days/accounts-at.ts';
 import { overdraftsAmong } from '../days/overdrafts.ts';
 import { StrayFilter } from '../days/strays.ts';
 import { BANK_CHART, type Chart } from '../institution/chart.ts';
 import type { Institution } from '../institution/institution.ts';
-import { recordedUses, usedOn } from '../overdrafts/use.ts';
+import { OverdraftHistory } from '../overdrafts/history.ts';
+import { recordedUses } from '../overdrafts/use.ts';
 import type { CodeBalances } from './balances.ts';
 
 const { overdraftLimit, overdraftInterest, overdrawn } = OverdraftCode;
 
 /**
  * Reclassifies a closed day's balances for reports. It removes overdraft limits, which are booked
- * as credits to the accounts, and moves overdrawn accounts from liabilities to an asset code. That
+ * as credits to the accounts, and moves overdrawn accounts from liabilities to an asset code. From version 4 of the rules on, unused limits stay as commitments, like undrawn credit lines. That
  * needs a scan of the accounts. With `ifLent`, the balances are returned unchanged if the bank had
  * no overdraft limits that day.
  */
@@ -37,19 +44,25 @@ export async function withOverdrawn(
   // An institution may have used the limits' code for unrelated accounts.
   const hasOrders = institution.version >= 3 && balances.has(overdraftInterest);
   if (ifLent && lenders.size === 0 && !hasOrders) return sums;
+  const listsUnused =
+    day >= (await institution.present()).rulesV4From && chart.get(overdraftLimit)?.class === 'memo';
+  const addUnused = (amount: bigint) =>
+    listsUnused && move(sums, overdraftLimit, OwnCode.granted, amount);
   for (const code of owed) {
     const before = new Map(sums);
     const isWhole = await scan(institution, day, code, (account) => {
       if ((account.flags & AccountFlag.debitsMustNotExceedCredits) === 0) return;
       const lender = lenders.get(limitAccountId(account.id));
-      const limit = lender === undefined ? 0n : debitBalance(lender);
-      move(sums, lender?.code ?? code, code, limit);
-      const used = debitBalance(account) + limit;
-      if (used > 0n && chart.get(overdrawn)?.class === 'asset') move(sums, code, overdrawn, used);
+      if (lender !== undefined) move(sums, lender.code, code, debitBalance(lender));
+      const { balance, limit } = ownBalanceOf(account, lender);
+      const used = max(0n, -balance);
+      if (chart.get(overdrawn)?.class === 'asset') move(sums, code, overdrawn, used);
+      addUnused(max(0n, limit - used));
     });
     if (isWhole) continue;
     sums = before;
-    if (code === BorrowerCode.current && hasOrders) await moveRecorded(institution, day, sums);
+    if (code === BorrowerCode.current && hasOrders)
+      addUnused(await moveRecorded(institution, day, sums));
   }
   return sums;
 }
@@ -77,26 +90,31 @@ async function scan(
 /**
  * Moves the overdrawn amounts of current accounts to their asset code in `sums`, and removes the
  * limits, using the amounts that end-of-day processing recorded. For days whose account balances
- * can't be read, because their transfers are archived and deleted.
+ * can't be read, because their transfers are archived and deleted. Returns the unused limits.
  */
 async function moveRecorded(
   institution: Institution,
   day: Day,
   sums: Map<number, bigint>,
-): Promise<void> {
+): Promise<bigint> {
   const work = { institution, present: await institution.present(), day };
   const strays = new StrayFilter(institution, work.present, day);
-  move(sums, overdraftLimit, BorrowerCode.current, sums.get(overdraftLimit) ?? 0n);
+  let unused = sums.get(overdraftLimit) ?? 0n;
+  move(sums, overdraftLimit, BorrowerCode.current, unused);
   await forAccountsAt(institution, { day, code: overdraftInterest }, async (accounts) => {
     for await (const found of overdraftsAmong(work, accounts, strays)) {
       const overdrafts = found.map(({ overdraft }) => overdraft);
       for (const uses of await recordedUses(
         overdrafts,
         overdrafts.map(() => day),
-      ))
-        move(sums, BorrowerCode.current, overdrawn, usedOn(uses, day));
+      )) {
+        const { amount, excess } = new OverdraftHistory(uses).bookedOn(day);
+        move(sums, BorrowerCode.current, overdrawn, amount);
+        unused -= amount - excess;
+      }
     }
   });
+  return unused;
 }
 
 /** Moves a debit balance from one code to another. */

@@ -70,7 +70,7 @@ const LABELS: Readonly<Record<number, Readonly<Record<number, string>>>> = {
   },
   [TransferCode.paidIn]: { [cash]: 'Paid in' },
   [TransferCode.adjustment]: { [interestDue]: 'Interest adjusted' },
-  [TransferCode.loss]: { [losses]: 'Written off' },
+  [TransferCode.loss]: { [losses]: 'Written off', [overdraftInterest]: 'Written off' },
   [TransferCode.recovery]: { [LaterOwnCode.recoveries]: 'Repayment after write-off' },
   [TransferCode.repriced]: { [interestDue]: 'Interest at a backdated rate' },
   [TransferCode.waived]: { [interestDue]: 'Interest waived', [feesDue]: 'Fee waived' },

@@ -69,7 +69,12 @@ export function transactionCodeOf(
 ): [domain: string, family: string, subfamily: string] {
   if (depositLabelOf(booking) !== null) return ['LDAS', 'FTDP', OF_DEPOSITS[booking.code]!];
   const account = bankAccountOf(booking);
-  if (account === OverdraftCode.overdraftInterest) return ['ACMT', 'MDOP', 'INTR'];
+  if (account === OverdraftCode.overdraftInterest)
+    return [
+      'ACMT',
+      isCredit ? 'MCOP' : 'MDOP',
+      booking.code === TransferCode.loss ? 'ADJT' : 'INTR',
+    ];
   if (account === OwnCode.corrections) return ['LDAS', 'CSLN', isCredit ? 'CAJT' : 'DAJT'];
   if (account !== null && account !== OwnCode.cash) {
     const isDraw = account === BorrowerCode.principal && booking.code === TransferCode.draw;

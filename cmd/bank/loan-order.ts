@@ -1,7 +1,7 @@
 // Options and plumbing shared by the commands that look up a loan or book an order on it.
 
 import type { Command } from 'commander';
-import type { Loan } from '../../bank/index.ts';
+import type { Institution, Loan } from '../../bank/index.ts';
 import type { BankCalls, BankResponse, Ledger, Note } from '../../client/index.ts';
 import { formatId, parseId } from '../../tools/terminal/parse.ts';
 import { toJson } from '../../tools/terminal/show.ts';
@@ -41,17 +41,17 @@ export type OrderAck = BankResponse<'draw'> & {
  */
 export type OrderCall = (bank: BankCalls, order: OrderArgs, ledger: Ledger) => Promise<OrderAck>;
 
+export const ID_OPTION = [
+  '--id <id>',
+  "the order's id; give the same one to retry safely (default: a new one)",
+] as const;
+
 export function withOrder(command: Command): Command {
   return withId(withNote(command));
 }
 
 export function withId(command: Command): Command {
-  return withNumber(
-    command.option(
-      '--id <id>',
-      "the order's id; give the same one to retry safely (default: a new one)",
-    ),
-  );
+  return withNumber(command.option(...ID_OPTION));
 }
 
 export function withNumber(command: Command): Command {
@@ -75,6 +75,27 @@ export function withLoan(
 }
 
 /**
+ * Parses an order's `--id` and note. The returned function sends the order, with a new id if none is
+ * given, and returns the id with the response.
+ */
+export function orderSender(flags: NoteFlags & { readonly id?: string }) {
+  const givenId = flags.id === undefined ? undefined : parseId('--id', flags.id);
+  const note = noteFromFlags(flags);
+  return async <Response>(
+    { clock, ledger }: Institution,
+    send: (order: Pick<OrderArgs, 'ledger' | 'id' | 'note'>) => Promise<Response>,
+  ): Promise<[id: bigint, Response]> => {
+    const id = givenId ?? clock.newId();
+    // The server reads after it has booked, so the order may be booked whatever the error is.
+    const failed = withRetryHint({
+      hint: `repeat this command with --id ${formatId(id)}`,
+      transferId: id,
+    });
+    return [id, await send({ ledger: ledger.number, id, ...(note && { note }) }).catch(failed)];
+  };
+}
+
+/**
  * Runs a command that changes a loan: resolves the loan, chooses the order's id unless `--id` is
  * given, calls `send`, and prints the outcome. `what` names the order in the output.
  */
@@ -84,18 +105,12 @@ export function runOrder(
   flags: OrderFlags,
   send: OrderCall,
 ): Promise<void> {
-  const givenId = flags.id === undefined ? undefined : parseId('--id', flags.id);
-  const note = noteFromFlags(flags);
+  const sendOrder = orderSender(flags);
   return withLoan(borrower, flags, async (loan) => {
     const { institution, party } = loan;
-    const orderId = givenId ?? institution.clock.newId();
-    // The server reads after it has booked, so the order may be booked whatever the error is.
-    const hint = `repeat this command with --id ${formatId(orderId)}`;
-    const failed = withRetryHint({ hint, transferId: orderId });
     const { client, ledger } = institution;
-    const order = { ledger: ledger.number, borrower: party, loan: loan.number, id: orderId };
-    const outcome = await send(client.bank, { ...order, ...(note && { note }) }, ledger).catch(
-      failed,
+    const [orderId, outcome] = await sendOrder(institution, (order) =>
+      send(client.bank, { ...order, borrower: party, loan: loan.number }, ledger),
     );
     const { status, day, paid, recovered } = outcome;
     const amount = outcome.amount === undefined ? undefined : BigInt(outcome.amount);

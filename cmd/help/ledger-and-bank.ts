@@ -40,10 +40,20 @@ export const LEDGER_HELP: Readonly<Record<string, HelpText>> = {
   ],
   'account overdraft': [
     "set or show a current account's overdraft limit",
-    "Let a customer overdraw the current account up to a limit, or end the limit with 0. What is used bears the interest of a loan product, by the day, and that is posted monthly. It is safe to repeat. Without a limit, show the account's overdraft.",
+    "Let a customer overdraw the current account up to a limit, or end the limit with 0, also while it is used. What is used bears the interest of a loan product, by the day, and that is posted monthly. It is safe to repeat. Without a limit, show the account's overdraft.",
     'account overdraft 7 2,000.00',
     'account overdraft 7 500 --product 3',
     'account overdraft 7',
+  ],
+  'account write-off': [
+    "write off a current account's overdraft",
+    'Take what the account is overdrawn by, with the interest of all closed days, to the losses, and end its limit. The customer still owes it as a claim off the balance sheet, and gets no new credit until that is recovered.',
+    'account write-off 7 --text "Insolvent"',
+  ],
+  'account recover': [
+    'recover money for a written-off overdraft',
+    'Take the amount from the current account as income from recoveries, and lower the claim. No more than the claim is taken.',
+    'account recover 7 250.00',
   ],
   'account close': [
     "close a customer's current account",

@@ -273,6 +273,16 @@ export const TransferCode = {
   /** Collects overdraft interest from the current account. */
   overdraftInterest: 53,
   /**
+   * Reserves the cut of an overdraft limit while the account is blocked for debits.
+   * overdrafts/limit-cut.ts has its 2 pending transfers.
+   */
+  limitCut: 54,
+  /**
+   * Transfer of 0 that stores a part of a correction of value dates. value-dates/shifts.ts has the
+   * layout.
+   */
+  valueShift: 55,
+  /**
    * Pays out the balance of a current account that is being closed. `userData128` is that account's
    * id.
    */

@@ -100,6 +100,7 @@ const MEMBER_CODES: readonly number[] = [
   TransferCode.paidIn,
   TransferCode.recovery,
   TransferCode.feeRefunded,
+  TransferCode.loss,
 ];
 
 /**

@@ -27,6 +27,7 @@ const LOGGED_FIELDS = new Map<DescMethod, readonly string[]>([
   [Bank.method.openAccount, ['ledger', 'customer', 'reopen']],
   [Bank.method.closeAccount, ['ledger', 'customer', 'to']],
   [Bank.method.setOverdraft, ['ledger', 'customer', 'product', 'id']],
+  [Bank.method.writeOffOverdraft, ['ledger', 'customer', 'id']],
   [Bank.method.claimName, ['ledger', 'accountId']],
   [Bank.method.openLoan, [...ORDER_FIELDS, 'product', 'margin', 'rate']],
   [Bank.method.setLimit, ORDER_FIELDS],

@@ -57,6 +57,8 @@ const RULES: ReadonlyMap<string, CallRule> = new Map([
   ...rulesOf(Bank, {
     openAccount: ['lender', 'writer'],
     setOverdraft: ['lender', 'writer'],
+    writeOffOverdraft: ['lender', 'writer'],
+    recoverOverdraft: ['lender', 'writer'],
     closeAccount: ['lender', 'writer'],
     openDeposit: ['lender', 'writer'],
     closeDeposit: ['lender', 'writer'],

@@ -13,13 +13,16 @@ import {
   formatRate,
   openAccount,
   openDeposit,
+  overdraftOf,
   parseName,
   parseRate,
   previewClose,
   type Renewal,
   readStatement,
+  recoverOverdraft,
   resolveNames,
   setOverdraft,
+  writeOffOverdraft,
 } from '../../../bank/index.ts';
 import { readFunds } from '../../../bank/overdrafts/limit.ts';
 import { availableOf, formatId } from '../../../client/index.ts';
@@ -35,6 +38,7 @@ import {
   partyIn,
   statusOfWrite,
 } from './fields.ts';
+import { noteOf, receiptMessage } from './loans.ts';
 
 const DEPOSITS_AT_ONCE = 8;
 
@@ -82,12 +86,15 @@ export const CUSTOMER_CALLS = {
     await inParallel([...all.entries()], DEPOSITS_AT_ONCE, async ([i, deposit]) => {
       deposits[i] = (await depositMessages(deposit)).deposit;
     });
-    const { account, balance, limit } = (await readFunds(institution, [current.id]))[0]!;
+    const { account, lender, balance, limit } = (await readFunds(institution, [current.id]))[0]!;
+    const overdraft = lender && (await overdraftOf(institution, party));
     return {
       accountId: `${current.id}`,
       balance: `${balance}`,
       available: `${availableOf(account)}`,
       overdraftLimit: `${limit}`,
+      overdraftDaysPastDue: overdraft?.daysPastDue ?? 0,
+      overdraftClaim: `${overdraft?.claim ?? 0}`,
       closed: isClosed(current),
       deposits,
     };
@@ -109,6 +116,27 @@ export const CUSTOMER_CALLS = {
       product: set.product ?? 0,
       interest: `${set.interest}`,
     };
+  },
+
+  async writeOffOverdraft({ customer, id }, context) {
+    const order = {
+      party: partyIn('customer', customer),
+      id: numberIn('id', id),
+      ...noteOf(context),
+    };
+    const receipt = await writeOffOverdraft(await context.institution(), order);
+    return { ...receiptMessage(receipt), amount: `${receipt.amount}` };
+  },
+
+  async recoverOverdraft({ customer, id, amount }, context) {
+    const order = {
+      party: partyIn('customer', customer),
+      id: numberIn('id', id),
+      amount: numberIn('amount', amount),
+      ...noteOf(context),
+    };
+    const receipt = await recoverOverdraft(await context.institution(), order);
+    return { ...receiptMessage(receipt), amount: `${receipt.amount}` };
   },
 
   async openDeposit(request, context) {

@@ -2,13 +2,13 @@
 // only a caller with the role `lender` may create that module's accounts there, or book its
 // transfers. Other callers are *barred*.
 
-import { isBlocking } from '../../../ledger/block.ts';
+import { BLOCKING_SIDES, isBlocking } from '../../../ledger/block.ts';
 import { codeOf, flagsOf, hasAny, isPending } from '../../../ledger/fields.ts';
 import { AccountWord, RECORD_WORDS, TransferFlag, TransferWord } from '../../../ledger/layout.ts';
 import { omitsAccount } from '../../../ledger/provisional-refusal.ts';
 import { copy, isZero, toBigInt } from '../../../ledger/u128.ts';
 import { readU64 } from '../../../ledger/words.ts';
-import { OverdraftCode } from '../../../proto/bank/codes.ts';
+import { OverdraftCode, OwnCode, TransferCode } from '../../../proto/bank/codes.ts';
 import {
   bankCodeOf,
   hasBankTag,
@@ -17,6 +17,8 @@ import {
   isDepositId,
   isReservedId,
   isReservedWord,
+  lowestWordsOf,
+  SPREAD_PARTY,
 } from '../../../proto/bank/ids.ts';
 import {
   type BankTransferFields,
@@ -67,16 +69,35 @@ export function isBarredTransfer(rights: Rights, records: Uint32Array, at: numbe
 }
 
 /**
- * Whether the transfer debits a customer's account for overdraft interest or a change of its
- * overdraft limit, and the caller has the role `lender`. Such a debit may exceed the account's
+ * Whether the transfer debits a customer's account for overdraft interest, a change of its
+ * overdraft limit or a payment on the customer's loan, and the caller has the role `lender`. Such a debit may exceed the account's
  * limit without the role `overdrawer`.
  */
 export function isLendersDebit({ lends }: Rights, records: Uint32Array, at: number): boolean {
-  const { debitAccountId: debit, creditAccountId: credit, ledger } = transferFieldsAt(records, at);
-  const isOfOverdraft =
-    credit === limitAccountId(debit) ||
-    (hasIdEnd(credit, OverdraftCode.overdraftInterest) && credit >> 64n === debit >> 64n);
-  return isOfOverdraft && lends.touches(ledger);
+  const {
+    debitAccountId: debit,
+    creditAccountId: credit,
+    ledger,
+    code,
+  } = transferFieldsAt(records, at);
+  const paysDebt =
+    hasIdEnd(credit, OverdraftCode.overdraftInterest) ||
+    (code === TransferCode.payment && isReservedId(credit));
+  const isOwn = credit === limitAccountId(debit) || (paysDebt && credit >> 64n === debit >> 64n);
+  return isOwn && lends.touches(ledger);
+}
+
+/**
+ * Whether the transfer sets or lifts the amount block that reserves the cut of an overdraft limit,
+ * and the caller has the role `lender`. That block needs no role `compliance`. Unlike all others it
+ * credits the bank's account for granted credit, so a lender can't lift another block this way.
+ */
+export function isLendersBlock({ roles }: Rights, records: Uint32Array, at: number): boolean {
+  const credit = toBigInt(records, at + TransferWord.creditAccountId);
+  const isOfGranted =
+    credit >> 64n === SPREAD_PARTY &&
+    lowestWordsOf(OwnCode.granted).includes(records[at + TransferWord.creditAccountId]!);
+  return isOfGranted && !hasAny(flagsOf(records, at), BLOCKING_SIDES) && roles.has('lender');
 }
 
 /**

@@ -12,7 +12,7 @@ import { toBigInt } from '../../../ledger/u128.ts';
 import { BLOCK_ACCOUNT_MARK, BLOCK_CODE } from '../../../proto/block.ts';
 import type { Rights } from '../access/rights.ts';
 import type { Scope } from '../access/scope.ts';
-import { isLendersDebit } from './bank-rights.ts';
+import { isLendersBlock, isLendersDebit } from './bank-rights.ts';
 
 /** The only flags with which a transfer is certain to credit its full amount at once. */
 const OF_SURE_CREDITS = TransferFlag.linked | TransferFlag.noted | TransferFlag.overdrawing;
@@ -24,7 +24,8 @@ const OF_SURE_CREDITS = TransferFlag.linked | TransferFlag.noted | TransferFlag.
  * flag moves money.
  */
 export function scopeOfTransfer(rights: Rights, records: Uint32Array, at: number): Scope {
-  return isBlocking(records, at) ? rights.complies : rights.writes;
+  if (!isBlocking(records, at)) return rights.writes;
+  return isLendersBlock(rights, records, at) ? rights.lends : rights.complies;
 }
 
 export function isOverdrawing(records: Uint32Array, at: number): boolean {
@@ -78,7 +79,7 @@ export function firstWithoutRole(
     ? undefined
     : overdraftsIn(records, count).find((at) => !isLendersDebit(rights, records, at));
   for (let event = 0, at = 0; event < count; event += 1, at += RECORD_WORDS) {
-    if (isBlocking(records, at)) {
+    if (isBlocking(records, at) && !isLendersBlock(rights, records, at)) {
       if (!mayBlock)
         return { event, what: 'may not set or lift a block without the role compliance' };
     } else if (!mayBook)

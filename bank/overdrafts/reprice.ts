@@ -1,0 +1,20 @@
+import type { BankState } from '../institution/institution.ts';
+import { reprice } from '../loans/reprice.ts';
+import { principalOver } from './history.ts';
+import type { Overdraft } from './overdraft.ts';
+import { historiesThrough } from './use.ts';
+import { claimOf } from './write-off.ts';
+
+/** Applies backdated rates to an overdraft. Returns whether this call booked anything. */
+export function repriceOverdraft(overdraft: Overdraft, present: BankState): Promise<boolean> {
+  const last = present.today - 1;
+  return reprice(overdraft, present, {
+    async principalSince(first) {
+      if ((await claimOf(overdraft)) > 0n) return null;
+      const [history] = await historiesThrough([overdraft], [first], last, present);
+      return principalOver(first, last, (day) => history!.owedOn(day));
+    },
+    // The refund goes to the account, from which end-of-day processing collects any interest due.
+    refunding: async (refund) => refund.slice(0, 1),
+  });
+}

@@ -1,0 +1,179 @@
+// Write-offs and recoveries of overdrafts, on the claims and the optimistic lock of loans.
+import { availableOf, formatId, type NewTransfer } from '../../client/index.ts';
+import { max } from '../basics/bigint.ts';
+import { blockOn } from '../basics/blocked.ts';
+import { debitBalance, TransferCode } from '../basics/chart.ts';
+import { BankError, reasonOf } from '../basics/error.ts';
+import { findRow } from '../basics/find-row.ts';
+import { businessDay, dayOfBooking, staleDay } from '../institution/calendar.ts';
+import type { BankState, Institution } from '../institution/institution.ts';
+import { needVersion } from '../institution/version.ts';
+import { claimIn, claimTransfer, createMemoAccounts, transfersOfRecovery } from '../loans/claim.ts';
+import { isWithinLimits } from '../loans/loan.ts';
+import {
+  type AmountReceipt,
+  assertId,
+  assertNote,
+  assertOrder,
+  bookedBefore,
+  dataRecord,
+  isIdBooked,
+  isTaken,
+  type Order,
+  type OrderNote,
+  withNote,
+} from '../loans/order.ts';
+import { nextVersion, READ_AGAIN, sendAsVersion, untilBooked } from '../loans/version.ts';
+import { headOfWriteOff, type WriteOff } from '../loans/write-off.ts';
+import { unpaidInterestOf } from './interest.ts';
+import { type AccountFunds, readFunds } from './limit.ts';
+import { transfersToLimit } from './limit-cut.ts';
+import { Overdraft } from './overdraft.ts';
+
+interface ClaimOrder {
+  /** The order's name in error messages. */
+  readonly what: string;
+  /** The order's first transfer, which has the caller's id. */
+  readonly head: NewTransfer;
+  readonly note: OrderNote | undefined;
+  readonly endsLimit?: boolean;
+}
+
+/** What an order on an overdraft has read. `claim` is the written-off debt that is not recovered. */
+interface OverdraftState {
+  readonly present: BankState;
+  readonly funds: AccountFunds;
+  readonly claim: bigint;
+  /** The interest in suspense, in minor units. */
+  readonly suspended: bigint;
+}
+
+/**
+ * Writes off what a customer's current account is overdrawn by, with the interest of all closed
+ * days, and ends its limit. The customer still owes the returned `amount` as an off-balance-sheet
+ * claim.
+ */
+export async function writeOffOverdraft(
+  institution: Institution,
+  { party, id, note }: WriteOff & { readonly party: bigint },
+): Promise<AmountReceipt> {
+  assertId('id', id);
+  assertNote(note);
+  const overdraft = await load(institution, party);
+  const losses = institution.own('losses');
+  const head = headOfWriteOff(overdraft, id);
+  return bookOrder(
+    overdraft,
+    { what: 'the write-off', head, note, endsLimit: true },
+    async ({ present, funds, suspended }) => {
+      if (funds.balance >= 0n) throw nothingOwed(party, 'is not overdrawn');
+      const unpaid = await unpaidInterestOf(overdraft, present);
+      const [due, suspense] = [overdraft.account('interestDue'), overdraft.account('suspense')];
+      const debt = unpaid.interest - funds.balance;
+      const debts = [
+        // The money passes through the interest account, by which statements know it as the bank's.
+        overdraft.transfer(TransferCode.loss, due, funds.account.id, -funds.balance),
+        overdraft.transfer(TransferCode.loss, losses, due, debt),
+        // Interest in suspense never was income, so it is no loss.
+        overdraft.transfer(TransferCode.suspended, suspense, losses, suspended + unpaid.suspended),
+        claimTransfer(overdraft, debt),
+      ].filter(({ amount }) => amount > 0n);
+      return [...unpaid.charging, ...debts];
+    },
+  );
+}
+
+/**
+ * Takes money from the current account for a written-off overdraft, as income from recoveries. The
+ * receipt has the amount recovered. Any excess stays on the account.
+ */
+export async function recoverOverdraft(
+  institution: Institution,
+  order: Order & { readonly party: bigint },
+): Promise<AmountReceipt> {
+  assertOrder(order);
+  const { party, id, amount, note } = order;
+  const overdraft = await load(institution, party);
+  const head = dataRecord(overdraft, TransferCode.recovery, id, amount);
+  return bookOrder(overdraft, { what: 'the recovery', head, note }, async ({ funds, claim }) => {
+    if (claim === 0n) throw nothingOwed(party, 'has no written-off overdraft to recover');
+    const recovery = transfersOfRecovery(overdraft, claim, order);
+    const free = availableOf({ ...funds.account, flags: 0 });
+    if (recovery[0]!.amount <= free) return recovery;
+    throw new BankError(
+      'insufficient_funds',
+      `amount: more than the ${institution.amountText(free)} that are free on the current account; pay it in, or recover less`,
+    );
+  });
+}
+
+/** Returns the written-off debt of an overdraft that is not recovered, in minor units. */
+export async function claimOf(overdraft: Overdraft): Promise<bigint> {
+  const { client } = overdraft.institution;
+  return claimIn(overdraft, await client.lookupAccounts([overdraft.account('writtenOff')])) ?? 0n;
+}
+
+/**
+ * Books an order that changes an overdraft's claim, once for the id of `head`. `build` computes its
+ * other transfers, and is called again after a conflict. The receipt has the change of the claim.
+ */
+async function bookOrder(
+  overdraft: Overdraft,
+  { what, head, note, endsLimit = false }: ClaimOrder,
+  build: (state: OverdraftState) => Promise<NewTransfer[]>,
+): Promise<AmountReceipt> {
+  const { institution, unit } = overdraft;
+  const { client } = institution;
+  const { isNew, timestamp } = await untilBooked(what, async () => {
+    const version = await nextVersion(overdraft);
+    if (await isIdBooked(overdraft, head)) return bookedBefore(overdraft, head, note);
+    const [present, [funds], memos] = await Promise.all([
+      institution.present(),
+      readFunds(institution, [overdraft.account('current')]),
+      client.lookupAccounts([overdraft.account('writtenOff'), overdraft.account('suspense')]),
+    ]);
+    const suspense = memos.find(({ id }) => id === overdraft.account('suspense'));
+    const suspended = suspense ? max(0n, -debitBalance(suspense)) : 0n;
+    const built = await build({
+      present,
+      funds: funds!,
+      claim: claimIn(overdraft, memos) ?? 0n,
+      suspended,
+    });
+    const refusal =
+      staleDay(institution, present.today, what, 0) ?? blockOn(what, built, [funds!.account]);
+    if (refusal !== null) throw refusal;
+    await needVersion(institution, 4);
+    await createMemoAccounts(overdraft, built, memos);
+    const transfers = withNote(
+      overdraft,
+      [head, ...built],
+      note,
+      businessDay(institution, present.today),
+    );
+    const ending = endsLimit ? await transfersToLimit(institution, funds!, 0n) : [];
+    const results = await sendAsVersion(overdraft, version, [...transfers, ...ending]);
+    if (results === READ_AGAIN || isTaken(reasonOf(results))) return READ_AGAIN;
+    return isWithinLimits(what, head.id, results) ? { ...results[0]!, isNew: true } : READ_AGAIN;
+  });
+  const change = await findRow(
+    client,
+    overdraft.account('writtenOff'),
+    { from: timestamp },
+    () => true,
+  );
+  return { isNew, day: await dayOfBooking(institution, unit, timestamp), amount: change!.amount };
+}
+
+async function load(institution: Institution, party: bigint): Promise<Overdraft> {
+  const overdraft = await Overdraft.find(institution, await institution.present(), party);
+  if (overdraft !== null) return overdraft;
+  throw new BankError(
+    'loan_unknown',
+    `customer: ${formatId(party)} has no overdraft; 'evenkeel account overdraft' with a limit of 0 and --product makes one`,
+  );
+}
+
+function nothingOwed(party: bigint, why: string): BankError {
+  return new BankError('nothing_owed', `customer: ${formatId(party)} ${why}; nothing is needed`);
+}
