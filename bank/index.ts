@@ -131,3 +131,5 @@ export {
   type StatementLine,
   type StatementRequest,
 } from './statements/by-days.ts';
+export { type CreditReceipt, creditAsOf, type DatedCredit, type DatedTransfer } from './value-dates/credit.ts';
+export { type DayExceptions, dayExceptions } from './days/exceptions.ts';

@@ -53,6 +53,7 @@ import { type LineStanding, standingOfLine } from './loans/standing.ts';
 import { type FeeRefund, refundOnLine, type Waiver, waiveOnLine } from './loans/waiver.ts';
 import { undoWriteOffOfLine, type WriteOff, writeOffLine } from './loans/write-off.ts';
 import { readFunds } from './overdrafts/limit.ts';
+import { correctForRefund } from './value-dates/refunded-fee.ts';
 
 /** A loan's current position: balances, arrears and schedule. */
 export interface Standing extends LineStanding {
@@ -235,12 +236,13 @@ export async function waive(loan: Loan, waiver: Waiver): Promise<AmountReceipt> 
 
 /**
  * Refunds paid fees, including late charges, to the current account. The receipt has the amount
- * refunded.
+ * refunded, and the overdraft `interest` that the fees had cost, which is refunded too.
  */
-export async function refundFee(loan: Loan, refund: FeeRefund): Promise<AmountReceipt> {
+export async function refundFee(loan: Loan, refund: FeeRefund): Promise<AmountReceipt & { readonly interest: bigint }> {
   if (refund.amount === undefined && !refund.all) refuse('amount', 'missing; give it, or all');
   assertRelief(loan, refund, 'a refund');
-  return (isLine(loan) ? refundOnLine : refundEvent)(loan, refund);
+  const receipt = await (isLine(loan) ? refundOnLine : refundEvent)(loan, refund);
+  return { ...receipt, interest: await correctForRefund(loan, refund.id) };
 }
 
 /** Cancels a loan that was never disbursed. For a credit line, sets the limit to 0. */

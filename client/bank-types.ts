@@ -41,7 +41,9 @@ type CodecKey = '$typeName' | '$unknown';
 type Needed<Message> =
   Message extends MessageShape<Methods['setOverdraft']['input']>
     ? 'ledger' | 'customer' | 'limit'
-    : 'ledger' | 'id' | 'borrower' | 'customer';
+    : Message extends MessageShape<Methods['creditAsOf']['input']>
+ ? 'ledger'
+ : 'ledger' | 'id' | 'borrower' | 'customer';
 
 type Input<Message> = {
   readonly [Name in keyof Message as Name & Needed<Message>]: InputValue<Message[Name]>;

@@ -304,8 +304,8 @@ export function closingBalances(page: readonly Transfer[]): ClosingBalance[] {
 
 /**
  * Returns the record that marks a day's end-of-day processing as complete: all interest accruals
- * and charges are booked.
+ * and charges are booked, except for the number that was `refused`.
  */
-export function workedEntry(day: Day): ControlEntry {
-  return { code: TransferCode.worked, page: day, userData32: day, userData128: 0n };
+export function workedEntry(day: Day, refused = 0): ControlEntry {
+  return { code: TransferCode.worked, page: day, userData32: day, userData128: BigInt(refused) };
 }

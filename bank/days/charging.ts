@@ -4,6 +4,8 @@ import { inParallel } from '../basics/in-parallel.ts';
 import { Deposit } from '../deposits/deposit.ts';
 import { workDeposits } from '../deposits/work.ts';
 import type { BankState } from '../institution/institution.ts';
+import { timingOf } from '../interest/accrual.ts';
+import { dueDay, indexOn } from '../interest/periods.ts';
 import { chargeThrough } from '../loans/charge.ts';
 import type { Loan } from '../loans/loan.ts';
 import { unchargedOf } from '../loans/uncharged.ts';
@@ -45,6 +47,12 @@ export function scannedIdOf(item: Loan | Deposit | Overdraft): bigint {
   return item.account(item instanceof Overdraft ? 'interestDue' : 'principal');
 }
 
+function nameOf(item: Loan | Deposit | Overdraft): string {
+  if (item instanceof Overdraft) return `customer ${item.party}, overdraft`;
+  const [who, what] = item instanceof Deposit ? ['customer', 'deposit'] : ['borrower', 'loan'];
+  return `${who} ${item.party}${item.number === 0 ? '' : `, ${what} ${item.number}`}`;
+}
+
 /**
  * Tallies one day's end-of-day processing: loans and deposits seen, bookings made, and failures.
  */
@@ -58,6 +66,8 @@ export class DayTally {
   charges = 0;
   postings = 0;
   readonly refusals: DayEndRefusals = { count: 0, first: '' };
+  /** The refusals that are not in the exception list yet, by `scannedIdOf`. */
+  readonly unstored = new Map<bigint, string>();
   readonly strays: StrayFilter;
 
   constructor(strays: StrayFilter) {
@@ -76,16 +86,8 @@ export class DayTally {
   }
 
   refuse(of: Loan | Deposit | Overdraft, { message }: Error): void {
-    if (of instanceof Overdraft) {
-      this.name(`customer ${of.party}, overdraft: ${message}`);
-      return;
-    }
-    const { party, number } = of;
-    const [who, what] = of instanceof Deposit ? ['customer', 'deposit'] : ['borrower', 'loan'];
-    this.name(`${who} ${party}${number === 0 ? '' : `, ${what} ${number}`}: ${message}`);
-  }
-
-  name(refusal: string): void {
+    const refusal = `${nameOf(of)}: ${message}`;
+    this.unstored.set(scannedIdOf(of), refusal);
     this.refusals.count += 1;
     this.refusals.first ||= refusal;
     this.refusals.named ??= [];
@@ -144,7 +146,7 @@ export class UnitBatcher<Item extends { readonly unit: number }> {
 }
 
 /**
- * Charges the accrued interest of credit lines, up to and including `day`. The loans must all be in
+ * Charges the accrued interest of credit lines, for their periods that end by `day`. The loans must all be in
  * one unit.
  */
 export async function chargeLines(
@@ -156,7 +158,8 @@ export async function chargeLines(
   const all = await unchargedOf(loans, present.today);
   await inParallel(all, all.length, async (uncharged) => {
     try {
-      const count = await chargeThrough(uncharged, day, present);
+      const timing = timingOf(uncharged.loan.contract);
+      const count = await chargeThrough(uncharged, dueDay(timing, indexOn(timing, day + 1)) - 1, present);
       outcomes.charges += count;
     } catch (error) {
       if (!isOfOneCustomer(error)) throw error;

@@ -32,6 +32,7 @@ import {
 } from '../overdrafts/use.ts';
 import { type AccrualState, accrualGap } from './accrual-gap.ts';
 import type { DayTally } from './charging.ts';
+import { enterValueDated } from './exceptions.ts';
 import type { WorkPace } from './pace.ts';
 import type { StrayFilter } from './strays.ts';
 import type { DayInterest } from './totals.ts';
@@ -161,6 +162,11 @@ export async function workOverdrafts(
       outcomes.refuse(overdraft, error);
     }
   });
+  const lastUsed = found.flatMap(({ current }, i) => {
+    const newest = recorded[i]!.at(-1);
+    return newest ? [[current.id, newest.amount > 0n ? day : newest.day - 1] as const] : [];
+  });
+  await enterValueDated(institution, day, new Map(lastUsed));
 }
 
 /** Books an overdraft's interest charges up to the day `last`, and returns their amounts. */

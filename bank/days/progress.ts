@@ -21,6 +21,7 @@ import type { ControlEntry } from '../control-records/entries.ts';
 import type { Institution } from '../institution/institution.ts';
 import { forAccountsAt } from './accounts-at.ts';
 import { type DayTally, LOANS_A_BATCH } from './charging.ts';
+import { enterRefused, noteOfMessage } from './exceptions.ts';
 import type { WorkPace } from './pace.ts';
 
 /**
@@ -50,7 +51,6 @@ const COUNTS = { loans: 40, deposits: 40, products: 16 } as const;
  * half the time that the run had taken up to its last checkpoint.
  */
 const GAP_MS = { min: 100, max: 10_000 };
-const TEXT_MAX = 250;
 
 /**
  * Scans accounts for one day's end-of-day processing. After `resume`, it skips what earlier calls
@@ -168,6 +168,13 @@ export class DayProgress {
     if (this.#isSaving) await this.#save(pack(POSITION, { stage, code: 0, unit: 0 }), 0n);
   }
 
+  /** Adds the refusals so far to the exception list. */
+  async storeRefusals(): Promise<void> {
+    const refused = new Map(this.#outcomes.unstored);
+    this.#outcomes.unstored.clear();
+    await enterRefused(this.#institution, this.#day, refused);
+  }
+
   #isSaveDue(): boolean {
     const gapMs = Math.max(GAP_MS.min, (this.#savedMs - this.#begunMs) / 2);
     return performance.now() - this.#savedMs >= Math.min(gapMs, GAP_MS.max);
@@ -175,11 +182,12 @@ export class DayProgress {
 
   async #save(position: bigint, from: bigint): Promise<void> {
     assert(position >= (this.#start?.position ?? 0n), 'end-of-day progress went backwards');
+    await this.storeRefusals();
     const { loans, deposits, refusals, strays } = this.#outcomes;
     const entry = (userData32: number, userData128: bigint, text = ''): ControlEntry => ({
       ...{ code: TransferCode.progress, page: PROGRESS_PAGE, userData32 },
       userData128: BigInt.asUintN(128, userData128),
-      ...(text !== '' && { note: { text: text.replace(/[^ -~]/g, ' ').slice(0, TEXT_MAX) } }),
+      ...(text !== '' && { note: noteOfMessage(text) }),
     });
     await this.#institution.controlRecords.enter(this.#day, `the progress to ${position}/${from}`, [
       entry(this.#day, (position << 64n) | from),

@@ -18,6 +18,8 @@ import { enterVersion } from '../institution/version.ts';
 import { dueDatesOn } from '../interest/accrual.ts';
 import { codesIn } from '../interest/deposit-product.ts';
 import type { Loan } from '../loans/loan.ts';
+import { BATCH_LOANS } from '../loans/uncharged.ts';
+import { batchesOf } from '../basics/batches.ts';
 import { openOverdrawn, unarrangedProductOn } from '../overdrafts/unarranged.ts';
 import { forAccountsAt } from './accounts-at.ts';
 import {
@@ -29,6 +31,7 @@ import {
   UnitBatcher,
 } from './charging.ts';
 import { LoanCollector } from './collecting.ts';
+import { enterValueDated, refusedOn } from './exceptions.ts';
 import { overdraftsAmong, workOverdrafts } from './overdrafts.ts';
 import type { WorkPace } from './pace.ts';
 import { DayProgress, DayStage } from './progress.ts';
@@ -78,6 +81,8 @@ interface DayWork {
   readonly outcomes: DayTally;
   readonly progress: DayProgress;
   readonly collector: LoanCollector;
+  /** The previous day's refusals by account id. They are tried again, due or not. */
+  readonly retried: ReadonlyMap<bigint, string>;
   /** Reports progress, after more loans or deposits are done. */
   readonly onProgress: () => void;
 }
@@ -113,10 +118,12 @@ export async function* workDays(
     if (resumes) await progress.resume();
     const worked = await workDay({
       ...{ institution, present, day, pace, interest, outcomes, progress },
+      retried: await refusedOn(institution, day - 1),
       collector: new LoanCollector(institution, present, day, pace),
       onProgress: () => onProgress(day, outcomes.loans + outcomes.deposits),
     });
-    await institution.controlRecords.enter(day, 'the work', [workedEntry(day)]);
+    await progress.storeRefusals();
+    await institution.controlRecords.enter(day, 'the work', [workedEntry(day, worked.refusals.count)]);
     yield worked;
   }
 }
@@ -171,7 +178,8 @@ async function workLoans(work: DayWork): Promise<void> {
       const [loan, account] = one;
       const { contract } = loan;
       interest.addLoan(pricings.get(loan) ?? contract, debitBalance(account));
-      if (dueDates.includes(contract.dueDate)) due.push(loan);
+      const isRetried = contract.instalments === undefined && work.retried.has(account.id);
+      if (isRetried || dueDates.includes(contract.dueDate)) due.push(loan);
       else if (!progress.isResumed) collector.addIfDue(one);
     }
     outcomes.loans += found.length;
@@ -198,12 +206,16 @@ async function workDeposits(work: DayWork, code: number): Promise<void> {
   );
   const take = async (accounts: readonly Account[]) => {
     const [due, owed]: [Deposit[], Deposit[]] = [[], []];
+    const savings: bigint[] = [];
     for (const [deposit, account] of await outcomes.strays.depositsAmong(accounts)) {
       outcomes.deposits += 1;
       interest.addDeposit(deposit, -debitBalance(account));
-      if (isDue(deposit, account, day)) due.push(deposit);
+      if (deposit.contract.maturity === null && account.creditsPosted > 0n) savings.push(account.id);
+      if (isDue(deposit, account, day) || work.retried.has(account.id)) due.push(deposit);
       else if (mayBeOwed(deposit, day)) owed.push(deposit);
     }
+    for (const ids of batchesOf(savings, BATCH_LOANS))
+ await enterValueDated(work.institution, day, new Map(ids.map((id) => [id, day])));
     await posting.add(due);
     await closed.add(owed);
     work.onProgress();

@@ -7,7 +7,7 @@ import {
   TransferFlag,
   voidOf,
 } from '../../client/index.ts';
-import { max, min } from '../basics/bigint.ts';
+import { max, min, sum } from '../basics/bigint.ts';
 import { TransferCode } from '../basics/chart.ts';
 import { type Day, formatDay } from '../basics/dates.ts';
 import { derivedId, type OnceKey } from '../basics/derived-id.ts';
@@ -77,7 +77,8 @@ export function postingAfter(
   const termsThen = termsOn(terms, contract.product, Math.max(first, through))!;
   const { rounding, deposit: rulesThen } = termsThen;
   const term = contractOn(terms, contract, amountOfTerm(state, first), first);
-  const earned = posted.carried + earnedOver(terms, term, principal, first, through, brought);
+  const carry = sum(principal.movements.map((one) => (one.countsFrom === posted.through && one.carry) || 0n));
+  const earned = posted.carried + carry + earnedOver(terms, term, principal, first, through, brought);
   const { amount: gross, carried } = rounded(earned, rounding);
   // The daily accrual also covers an overdraft limit, which is booked as a credit, so the posting's
   // adjustment takes that interest out again.

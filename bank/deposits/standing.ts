@@ -1,6 +1,7 @@
 import { type AccountTransfer, availableOf, TransferFlag } from '../../client/index.ts';
 import { TransferCode } from '../basics/chart.ts';
 import type { Day } from '../basics/dates.ts';
+import { CHAIN_MAX } from '../basics/derived-id.ts';
 import { dayOfBooking } from '../institution/calendar.ts';
 import { contractOn, postingDayAfter, tierOf } from '../interest/deposit-interest.ts';
 import { termOn } from '../interest/deposit-term.ts';
@@ -99,26 +100,25 @@ export async function depositStandingOf(deposit: Deposit): Promise<DepositStandi
 export async function postingsOf(deposit: Deposit): Promise<PostedInterest[]> {
   const postings: { -readonly [Field in keyof PostedInterest]: PostedInterest[Field] }[] = [];
   const transit = deposit.account('interestDue');
-  let postedAt = 0n;
+  let [postedAt, correctedAt] = [0n, 0n];
   for await (const row of deposit.institution.client.statement(transit)) {
-    const last = postings.at(-1);
-    // Count only the transfers in a posting's chain. They are few, and have consecutive timestamps.
-    if (isCharge(row)) postedAt = row.timestamp;
-    if (isCharge(row))
-      postings.push({
-        from: Number(BigInt.asUintN(32, row.userData128)),
-        to: row.userData32,
-        gross: 0n,
-        tax: 0n,
-      });
-    else if (
-      last !== undefined &&
-      row.timestamp - postedAt < POSTING_MEMBERS_MAX &&
-      (row.code === TransferCode.tax || row.code === TransferCode.interest)
-    ) {
-      last.gross += row.amount;
-      if (row.code === TransferCode.tax) last.tax += row.amount;
+    if (isCharge(row)) {
+      postedAt = row.timestamp;
+      const from = Number(BigInt.asUintN(32, row.userData128));
+      postings.push({ from, to: row.userData32, gross: 0n, tax: 0n });
     }
+    if (row.code === TransferCode.turn) correctedAt = row.timestamp;
+    if (row.code !== TransferCode.tax && row.code !== TransferCode.interest) continue;
+    // Count only the transfers in the chain of a posting or of a correction, which have consecutive
+    // timestamps. Those of a correction name the day after their period.
+    const posting =
+      row.timestamp - correctedAt < CHAIN_MAX && correctedAt > postedAt
+        ? postings.find(({ to }) => to + 1 === row.userData32)
+        : row.timestamp - postedAt < POSTING_MEMBERS_MAX && postings.at(-1);
+    if (!posting) continue;
+    const amount = row.debitAccountId === transit ? row.amount : -row.amount;
+    posting.gross += amount;
+    if (row.code === TransferCode.tax) posting.tax += amount;
   }
   return postings.filter(({ gross }) => gross > 0n);
 }

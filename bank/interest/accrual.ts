@@ -48,6 +48,11 @@ export interface Movement {
    * regular interest charge deducts it, so that it is not charged twice.
    */
   readonly charged?: bigint;
+  /**
+   * Unrounded interest, in fractions of a minor unit, that a corrected value date adds to the period
+   * that begins after the day `countsFrom`.
+   */
+  readonly carry?: bigint;
   /** True if the amount is a change of an overdraft limit, not a payment. */
   readonly isOfLimit?: true;
 }

@@ -29,6 +29,7 @@ import { principalIdsOf } from '../customers/current.ts';
 import type { Institution } from '../institution/institution.ts';
 import type { Movement } from '../interest/accrual.ts';
 import type { Debt } from '../interest/terms.ts';
+import { shiftsIn } from '../value-dates/shifts.ts';
 import type { InterestBearer } from './charged.ts';
 import {
   type ContractData,
@@ -287,12 +288,13 @@ export function movementOf(loan: InterestBearer, row: AccountTransfer, day: Day)
   const movement = { day, countsFrom: day, amount: isPosted ? amount : 0n };
   if (isLimitId(row.debitAccountId) || isLimitId(row.creditAccountId))
     return { ...movement, isOfLimit: true };
-  if (
-    loan.chargedSide === 'credits' &&
-    DATED_CODES.includes(row.code) &&
-    [row.debitAccountId, row.creditAccountId].includes(loan.account('interestDue'))
-  )
-    return { ...movement, countsFrom: row.userData32 };
+  if (loan.chargedSide === 'credits' && [row.debitAccountId, row.creditAccountId].includes(loan.account('interestDue'))) {
+    const { shifts, carries } = shiftsIn([row]);
+    const dated = { ...movement, countsFrom: row.userData32 };
+    if (shifts[0]) return { ...dated, amount: -shifts[0].amount };
+    if (carries[0]) return { ...dated, carry: carries[0].amount };
+    if (DATED_CODES.includes(row.code)) return dated;
+  }
   if (!isCorrection(loan, row)) return movement;
   if (row.code === TransferCode.backdatedCharge)
     return row.amount === 0n ? { ...movement, charged: row.userData128 } : movement;

@@ -13,6 +13,7 @@ import {
   moneyText,
   withInstitution,
 } from './institutions.ts';
+import { addCredit } from './credit.ts';
 import { addOverdraft } from './overdraft.ts';
 
 export function register(program: Command): void {
@@ -26,6 +27,7 @@ export function register(program: Command): void {
     .option('--to <account>', 'pay the money to this account, by id or name (default: cash)')
     .action(close);
   addOverdraft(account);
+  addCredit(account);
 }
 
 function open(

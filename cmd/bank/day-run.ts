@@ -3,6 +3,7 @@ import {
   BankError,
   type Day,
   DEFAULT_RATES,
+  dayExceptions,
   formatDay,
   type Institution,
   type Rates,
@@ -13,6 +14,7 @@ import {
 import { giveWayToServers } from '../../server/system/priority.ts';
 import { ProgressLine } from '../../tools/terminal/progress.ts';
 import { printOut } from '../../tools/terminal/show.ts';
+import { uncorrectedText } from './day-exceptions.ts';
 import { needingService, workByService } from './day-service.ts';
 import {
   type InstitutionsFlags,
@@ -74,6 +76,8 @@ async function run(
     refused.count += refusals.count;
     refused.first ||= refusals.first;
   }
+  if (days > 0 && !flags.json)
+ for (const text of uncorrectedText(institution, await dayExceptions(institution))) console.error(`warning: ${text}`);
   if (days === 0 && !flags.json)
     console.log(`${name}: all closed days have their interest and charges`);
   if (refused.count === 0) return;

@@ -5,6 +5,7 @@ import { closeArchivedDays } from '../../bank/days/restored.ts';
 import {
   checkDay,
   type Day,
+  dayExceptions,
   firstUnworkedDay,
   formatDay,
   type Institution,
@@ -21,6 +22,7 @@ import { exitWith } from '../exit-with.ts';
 import { parseRates, type RateFlags, withRates } from '../options/day-rates.ts';
 import { asList } from '../options/list.ts';
 import { closeDays } from './day-close.ts';
+import { refusedText, uncorrectedText } from './day-exceptions.ts';
 import { runDays } from './day-run.ts';
 import {
   errorIn,
@@ -114,7 +116,7 @@ async function status(all: readonly Institution[], flags: InstitutionsFlags): Pr
       exitWith(errorIn(one.ledger, error), flags.json === true);
     }
   });
-  const rows = all.flatMap((one) => found.get(one) ?? []);
+  const rows = all.flatMap((one) => found.get(one)?.row ?? []);
   console.log(
     flags.json
       ? rows.map(toJson).join('\n')
@@ -137,6 +139,9 @@ async function status(all: readonly Institution[], flags: InstitutionsFlags): Pr
           ]),
         ]),
   );
+  for (const [institution, { exceptions }] of flags.json ? [] : found)
+    for (const text of [...refusedText(institution, exceptions), ...uncorrectedText(institution, exceptions)])
+      console.log(`\n${text}`);
 }
 
 async function statusOf(institution: Institution) {
@@ -144,14 +149,18 @@ async function statusOf(institution: Institution) {
   // Read the open day last, so that the first unprocessed day cannot be later than it.
   const unworked = await firstUnworkedDay(institution);
   const open = await institution.today();
-  return {
+  const exceptions = await dayExceptions(institution);
+  const row = {
     ...idFields(institution),
     timeZone,
     today: formatDay(open),
     lastClosed: open > firstDay ? formatDay(open - 1) : null,
     unworkedDays: open - unworked,
     overdueDays: overdueDays(institution, open, institution.clock.nowMs()),
+    refused: exceptions.refused,
+    uncorrected: exceptions.uncorrected.map((one) => ({ ...one, bookedOn: formatDay(one.bookedOn) })),
   };
+  return { row, exceptions };
 }
 
 async function check(

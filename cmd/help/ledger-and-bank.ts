@@ -45,6 +45,12 @@ export const LEDGER_HELP: Readonly<Record<string, HelpText>> = {
     'account overdraft 7 500 --product 3',
     'account overdraft 7',
   ],
+  'account credit': [
+    'credit an account as of an earlier day',
+    "Credit a current or savings account as of an earlier day, as for the refund of an unauthorised debit. The difference in interest and tax is booked today, so the customer stands as if the money had come on that day. With --transfer, do the same for a credit that is already booked. 'evenkeel day status' lists those with an earlier value day.",
+    'account credit 7 2,000.00 --value-day 2026-04-01 --text "Direct debit returned"',
+    'account credit --transfer 0x19d4a7c1e2b3c4d5e6f708192a3b4c5d',
+  ],
   'account write-off': [
     "write off a current account's overdraft",
     'Take what the account is overdrawn by, with the interest of all closed days, to the losses, and end its limit. The customer still owes it as a claim off the balance sheet, and gets no new credit until that is recovered.',

@@ -282,6 +282,13 @@ export const TransferCode = {
    * layout.
    */
   valueShift: 55,
+  /** Pays money into a current or savings account as of the value day in its note. */
+  datedCredit: 56,
+  /**
+   * Transfer of 0 that marks a credit's value date as corrected, under an id derived from the
+   * credit's. `userData32` is the value day, `userData128` the interest and `userData64` its tax.
+   */
+  valueDated: 57,
   /**
    * Pays out the balance of a current account that is being closed. `userData128` is that account's
    * id.
@@ -355,6 +362,13 @@ export const TransferCode = {
    * `userData32` the day as of which it counts.
    */
   importBegun: 9018,
+  /**
+   * Control record: end-of-day processing could not book on the loan, deposit or overdraft whose
+   * account is in `userData128`. The note has the reason.
+   */
+  bookingRefused: 9019,
+  /** Control record: the credit whose id is in `userData128` has an earlier value day in its note. */
+  valueDayIgnored: 9020,
 } as const;
 
 /**

@@ -28,6 +28,7 @@ const LOGGED_FIELDS = new Map<DescMethod, readonly string[]>([
   [Bank.method.closeAccount, ['ledger', 'customer', 'to']],
   [Bank.method.setOverdraft, ['ledger', 'customer', 'product', 'id']],
   [Bank.method.writeOffOverdraft, ['ledger', 'customer', 'id']],
+  [Bank.method.creditAsOf, ['ledger', 'id', 'accountId', 'valueDay', 'fromAccountId', 'transferId']],
   [Bank.method.claimName, ['ledger', 'accountId']],
   [Bank.method.openLoan, [...ORDER_FIELDS, 'product', 'margin', 'rate']],
   [Bank.method.setLimit, ORDER_FIELDS],

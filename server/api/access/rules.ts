@@ -58,6 +58,7 @@ const RULES: ReadonlyMap<string, CallRule> = new Map([
     openAccount: ['lender', 'writer'],
     setOverdraft: ['lender', 'writer'],
     writeOffOverdraft: ['lender', 'writer'],
+    creditAsOf: ['lender', 'writer'],
     recoverOverdraft: ['lender', 'writer'],
     closeAccount: ['lender', 'writer'],
     openDeposit: ['lender', 'writer'],

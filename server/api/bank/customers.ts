@@ -6,6 +6,8 @@ import {
   type ClosingPreview,
   closeAccount,
   closeDeposit,
+  creditAsOf,
+  parseDay,
   Deposit,
   depositStandingOf,
   type Ending,
@@ -137,6 +139,23 @@ export const CUSTOMER_CALLS = {
     };
     const receipt = await recoverOverdraft(await context.institution(), order);
     return { ...receiptMessage(receipt), amount: `${receipt.amount}` };
+  },
+
+  async creditAsOf(request, context) {
+    const { id, accountId, amount, fromAccountId, transferId } = request;
+    if (transferId !== '' && (id || accountId || amount || fromAccountId || request.note))
+      throw invalid('transfer_id: a booked transfer takes only value_day; leave the other fields out');
+    const order =
+      transferId !== ''
+        ? { transferId: numberIn('transfer_id', transferId), valueDay: dayIn('value_day', request.valueDay) }
+        : {
+            ...{ id: numberIn('id', id), accountId: numberIn('account_id', accountId), ...noteOf(context) },
+            amount: numberIn('amount', amount),
+            valueDay: parseDay('value_day', request.valueDay),
+            from: optionalNumberIn('from_account_id', fromAccountId),
+          };
+    const receipt = await creditAsOf(await context.institution(), order);
+    return { ...receiptMessage(receipt), interest: `${receipt.interest}`, tax: `${receipt.tax}` };
   },
 
   async openDeposit(request, context) {

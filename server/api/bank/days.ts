@@ -11,6 +11,8 @@ import {
   closeYear,
   type Day,
   type DepositRules,
+  dayExceptions,
+  TransferCode,
   firstUnworkedDay,
   formatDay,
   formatRate,
@@ -36,6 +38,8 @@ import { parseJson } from '../../core/json-text.ts';
 import { type BankHandlers, pageRowsIn, statusOfWrite } from './fields.ts';
 
 const DAYS_AT_ONCE = 8;
+/** Maximum number of uncorrected credits that WorkDays lists. */
+const UNCORRECTED_MAX = 100;
 /** The rate limiters of end-of-day processing, shared by all institutions on this server. */
 const PACE = new WorkPace();
 
@@ -112,9 +116,11 @@ export const DAY_CALLS = {
       if (days.length === count) break;
     }
     const { open, unworked } = await progressOf(institution);
+    const { uncorrected } = days.length > 0 ? await dayExceptions(institution) : { uncorrected: [] };
     return {
       status: statusOfWrite({ isNew: days.length > 0 }),
       days,
+      uncorrectedTransferIds: uncorrected.slice(0, UNCORRECTED_MAX).map((one) => `${one.transferId}`),
       unworkedDays: Math.max(0, open - unworked),
     };
   },
@@ -322,8 +328,10 @@ async function progressOf(institution: Institution): Promise<{ unworked: Day; op
 }
 
 async function institutionMessage(institution: Institution, ledger: Ledger) {
+  const worked = await institution.controlRecords.newestEntry(TransferCode.worked);
   const { open, unworked } = await progressOf(institution);
   return {
+    refusedBookings: Number(worked?.userData128 ?? 0),
     ledger: ledger.number,
     name: ledger.currency,
     currencyCode: currencyCodeOf(ledger) ?? '',

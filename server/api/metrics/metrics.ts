@@ -225,6 +225,13 @@ export const METRICS = {
     samples: ({ backlog }) =>
       backlog?.institutions.map((one) => [one.unworkedDays, one.ledger]) ?? [],
   },
+  evenkeel_bookings_refused: {
+    type: 'gauge',
+    help: "Charges, collections and payouts of the institution that the last day's work could not book. Read once a minute, and reported by the registry's leader only.",
+    label: 'ledger',
+    samples: ({ backlog }) =>
+      backlog?.institutions.map((one) => [one.refusedBookings, one.ledger]) ?? [],
+  },
   evenkeel_institution_unreadable: {
     type: 'gauge',
     help: "1 for a ledger whose control records can't be read, so that its days are not counted. Read once a minute, and reported by the registry's leader only.",
