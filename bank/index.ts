@@ -24,6 +24,7 @@ export { measure } from './cost/measure.ts';
 export { type NewCurrentAccount, type OpenedAccount, openAccount } from './customers/current.ts';
 export { checkDay, type DayCheck } from './days/check.ts';
 export { type Closed, closeDay, closeEndedDays } from './days/close.ts';
+export { type DayExceptions, dayExceptions } from './days/exceptions.ts';
 export { DEFAULT_RATES, type Rates, WorkPace } from './days/pace.ts';
 export { type Repriced, repriceLoans } from './days/repricing.ts';
 export type { NamedStrays } from './days/strays.ts';
@@ -131,5 +132,9 @@ export {
   type StatementLine,
   type StatementRequest,
 } from './statements/by-days.ts';
-export { type CreditReceipt, creditAsOf, type DatedCredit, type DatedTransfer } from './value-dates/credit.ts';
-export { type DayExceptions, dayExceptions } from './days/exceptions.ts';
+export {
+  type CreditReceipt,
+  creditAsOf,
+  type DatedCredit,
+  type DatedTransfer,
+} from './value-dates/credit.ts';

@@ -238,7 +238,10 @@ export async function waive(loan: Loan, waiver: Waiver): Promise<AmountReceipt> 
  * Refunds paid fees, including late charges, to the current account. The receipt has the amount
  * refunded, and the overdraft `interest` that the fees had cost, which is refunded too.
  */
-export async function refundFee(loan: Loan, refund: FeeRefund): Promise<AmountReceipt & { readonly interest: bigint }> {
+export async function refundFee(
+  loan: Loan,
+  refund: FeeRefund,
+): Promise<AmountReceipt & { readonly interest: bigint }> {
   if (refund.amount === undefined && !refund.all) refuse('amount', 'missing; give it, or all');
   assertRelief(loan, refund, 'a refund');
   const receipt = await (isLine(loan) ? refundOnLine : refundEvent)(loan, refund);

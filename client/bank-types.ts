@@ -42,8 +42,8 @@ type Needed<Message> =
   Message extends MessageShape<Methods['setOverdraft']['input']>
     ? 'ledger' | 'customer' | 'limit'
     : Message extends MessageShape<Methods['creditAsOf']['input']>
- ? 'ledger'
- : 'ledger' | 'id' | 'borrower' | 'customer';
+      ? 'ledger'
+      : 'ledger' | 'id' | 'borrower' | 'customer';
 
 type Input<Message> = {
   readonly [Name in keyof Message as Name & Needed<Message>]: InputValue<Message[Name]>;

@@ -1,8 +1,8 @@
 import { describe, expect, it, vi } from 'vitest';
 import {
   balanceSheet,
-  bookRepayment,
   checkDay,
+  closeAccount,
   closeDeposit,
   depositStandingOf,
   draw,
@@ -12,77 +12,22 @@ import {
   openDeposit,
   openInstalmentLoan,
   openInstitution,
-  overdraftOf,
   parseCharter,
   readStatement,
-  reverseRepayment,
   setOverdraft,
   standingOf,
   TransferCode,
   WorkPace,
   workDays,
 } from '../bank/index.ts';
-import { endingOfOverdraft } from '../bank/overdrafts/interest.ts';
-import { readFunds } from '../bank/overdrafts/limit.ts';
-import {
-  AccountFlag,
-  AMOUNT_ALL,
-  block,
-  blockAccount,
-  blockAmount,
-  chain,
-  id,
-  isChainDone,
-  liftOf,
-  limitAccountId,
-  TransferFlag,
-} from '../client/index.ts';
+import { block, blockAmount, id, liftOf, limitAccountId, TransferFlag } from '../client/index.ts';
 import { sweepAndClose } from '../docs/recipes/close-account.ts';
 import { changeLimit } from '../docs/recipes/overdraft.ts';
 import { seize } from '../docs/recipes/seizure.ts';
-import { startGuarded } from './bank-guarded.ts';
-import { FIRST, newBank, refusal, SAVINGS, TERMS } from './bank-setup.ts';
+import { message, startOverdraftBanks } from './bank-overdrafts-setup.ts';
+import { FIRST, refusal, SAVINGS, TERMS } from './bank-setup.ts';
 
-const { root, clientOf, callsOf } = await startGuarded();
-/** The runner has no role `overdrawer`. */
-const client = await clientOf('runner', ['operator', 'reader', 'writer', 'lender', 'compliance']);
-const cards = await clientOf('cards', ['reader', 'writer', 'overdrawer']);
-const clerk = await clientOf('clerk', ['reader', 'lender']);
-const message = (asked: Promise<unknown>) => asked.then(String, (error: Error) => error.message);
-let ledgers = 10_000;
-
-/** Its days count from 2024-01-01, and it begins on that of `start`. */
-async function bankOf(terms: object[] = [TERMS, SAVINGS], start = 27) {
-  const ledger = ++ledgers;
-  const firstDay = `2024-01-${`${start + 1}`.padStart(2, '0')}`;
-  const dated = terms.map((one) => ({ ...one, from: firstDay }));
-  const bank = await newBank(client, ledger, { terms: dated, firstDay });
-  const { institution } = bank;
-  const cash = institution.own('cash');
-  await client.createAccounts([blockAccount(ledger)]);
-  const customer = async (money: bigint, limit: bigint, unit = 1) => {
-    const { party, accountId } = await bank.customer(money, unit);
-    const set = (to: bigint, more = {}) => setOverdraft(institution, { party, limit: to, ...more });
-    if (limit > 0n) await set(limit);
-    return {
-      ...{ party, accountId, set },
-      spend: (amount: bigint, more = {}) => bank.pay(accountId, cash, amount, more),
-      payIn: (amount: bigint) => bank.pay(cash, accountId, amount),
-      standing: () => overdraftOf(institution, party),
-    };
-  };
-  const byRecipe = async (account: bigint, amount: bigint) => {
-    const [limit, flags] = [limitAccountId(account), AccountFlag.creditsMustNotExceedDebits];
-    await client.createAccounts([{ id: limit, ledger, code: 201, flags }]);
-    expect(await changeLimit(client, { account, limit, ledger }, id(), amount)).toBe(true);
-  };
-  const overdraw = (debitAccountId: bigint, amount: bigint) =>
-    cards.transfer({
-      ...{ id: id(), debitAccountId, creditAccountId: cash, amount, ledger, code: 99 },
-      flags: TransferFlag.overdrawing,
-    });
-  return { ...bank, ledger, customer, byRecipe, overdraw };
-}
+const { root, clientOf, callsOf, client, cards, clerk, bankOf } = await startOverdraftBanks();
 
 describe('a limit', () => {
   it('can be spent to the last cent, is changed once by each order, and ends with 0', async () => {
@@ -95,8 +40,6 @@ describe('a limit', () => {
       'created',
     ]);
     expect(await one.spend(50_00n, { flags: TransferFlag.pending, timeout: 0 })).toBe('created');
-    expect(await message(one.set(0n))).toMatch(/^limit: 550\.00 .* are used.*550\.00 .* paid in/);
-    expect(await refusal(one.set(549_99n))).toBe('over_limit');
     expect(await one.set(550_00n)).toMatchObject({ limit: 550_00n, balance: -500_00n });
     expect(await one.set(2_000_00n, order)).toMatchObject({ isNew: false, limit: 550_00n });
     expect(await refusal(one.set(3_000_00n, order))).toBe('id_used');
@@ -125,7 +68,7 @@ describe('a limit', () => {
     expect(bank.institution.version).toBe(2);
     expect(await client.lookupAccounts([limitAccountId(one.accountId)])).toEqual([]);
     await one.set(1n, { product: 2 });
-    expect(bank.institution.version).toBe(3);
+    expect(bank.institution.version).toBe(4);
     expect(await one.set(2n)).toMatchObject({ product: 2 });
     expect(await refusal(one.set(3n, { product: 1 }))).toBe('account_differs');
   });
@@ -142,56 +85,16 @@ describe('a limit', () => {
     expect(await one.standing()).toMatchObject({ limit: 2_000_00n, balance: -1_003_00n });
   });
 
-  it('is lowered under a blocked amount, but not below what was spent meanwhile', async () => {
+  it('is lowered under a blocked amount, also below what was spent meanwhile', async () => {
     const bank = await bankOf();
-    const [spender, idle] = [
-      await bank.customer(1_000_00n, 2_000_00n),
-      await bank.customer(100_00n, 2_000_00n),
-    ];
-    const garnish = (accountId: bigint, amount: bigint) =>
-      client.transfer(
-        blockAmount({ id: id(), accountId, ledger: bank.ledger, amount, reason: 'M' }),
-      );
-    await garnish(spender.accountId, 1_000_00n);
-    await garnish(idle.accountId, 5_000_00n);
-    expect(await spender.spend(2_000_01n)).toBe('exceeds_credits');
-    await spender.spend(600_00n);
-    expect(await message(spender.set(599_99n))).toMatch(/^limit: 600\.00 .* are used/);
-    expect(await spender.set(600_00n)).toMatchObject({ limit: 600_00n });
-    expect(await idle.set(0n)).toMatchObject({ limit: 0n, balance: 100_00n });
-  });
-
-  it.each(['open', 'posted'])(
-    'is used only by a hold that is newer than a blocked amount (%s)',
-    async (state) => {
-      const bank = await bankOf();
-      const { accountId, spend, set } = await bank.customer(1_000_00n, 2_000_00n);
-      const [older, newer] = [id(), id()];
-      await spend(800_00n, { id: older, flags: TransferFlag.pending });
-      const order = { id: id(), accountId, ledger: bank.ledger, amount: 1_000_00n, reason: 'M' };
-      await client.transfer(blockAmount(order));
-      await spend(50_00n, { id: newer, flags: TransferFlag.pending });
-      const flags = TransferFlag.postPendingTransfer;
-      for (const pendingId of state === 'posted' ? [older, newer] : [])
-        expect(await spend(AMOUNT_ALL, { pendingId, flags })).toBe('created');
-      expect(await message(set(49_99n))).toMatch(/^limit: 50\.00 .* are used/);
-    },
-  );
-
-  it('is not used by a repayment that bounces under a blocked amount', async () => {
-    const { institution, ledger, customer } = await bankOf();
-    const { party, accountId, spend, set } = await customer(0n, 2_000_00n);
-    const asked = { party, number: 1, product: 1, principal: 900_00n, count: 1, every: 4 };
-    const { loan } = await openInstalmentLoan(institution, { ...asked, step: 'days' });
-    await draw(loan, { id: id(), amount: 900_00n });
-    await spend(900_00n);
+    const { accountId, spend, set } = await bank.customer(1_000_00n, 2_000_00n);
     await client.transfer(
-      blockAmount({ id: id(), accountId, ledger, amount: 1_000_00n, reason: 'Court' }),
+      blockAmount({ id: id(), accountId, ledger: bank.ledger, amount: 1_000_00n, reason: 'M' }),
     );
-    const bounced = { id: id(), amount: 500_00n, paysIn: true };
-    await bookRepayment(loan, bounced);
-    await reverseRepayment(loan, { id: id(), repaymentId: bounced.id });
-    expect(await set(0n)).toMatchObject({ limit: 0n, balance: 0n });
+    expect(await spend(2_000_01n)).toBe('exceeds_credits');
+    await spend(600_00n);
+    expect(await set(0n)).toMatchObject({ limit: 0n, balance: 400_00n });
+    expect(await spend(1n)).toBe('exceeds_credits');
   });
 
   it('is given by a lender alone in a reserved ledger, and logged', async () => {
@@ -287,7 +190,7 @@ describe('interest', () => {
     expect(await balances()).toEqual([-1_004_00n, -1_004_00n, -1_004_00n]);
   });
 
-  it('is all posted by the transfers that end an overdraft, also before the work of its days', async () => {
+  it('is all posted when the account is closed, also before the work of its days', async () => {
     const bank = await bankOf();
     const { institution } = bank;
     const one = await bank.customer(0n, 2_000_00n);
@@ -295,15 +198,13 @@ describe('interest', () => {
     await bank.liveThrough(28);
     for (const day of [29, 30, 31]) await bank.close(day);
     await one.payIn(1_100_00n);
-    const [funds] = await readFunds(institution, [one.accountId]);
-    const ending = await endingOfOverdraft(institution, await institution.present(), funds!);
-    expect(ending.interest).toBe(5_00n);
-    expect(isChainDone(await client.createTransfers(chain(ending.transfers)))).toBe(true);
+    const closed = await closeAccount(institution, { party: one.party });
+    expect(closed).toMatchObject({ interest: 5_00n, paidOut: 95_00n });
     await bank.close(32);
     expect(await bank.wrong()).toEqual([]);
     await bank.work();
     await bank.liveThrough(33);
-    expect(await one.standing()).toMatchObject({ limit: 0n, balance: 95_00n, interest: 0n });
+    expect(await one.standing()).toMatchObject({ limit: 0n, balance: 0n, interest: 0n });
   });
 
   it('is checked against the accounts', async () => {
@@ -415,7 +316,10 @@ describe("a limit is not the customer's money", () => {
         [1190, 1_00n],
       ],
       [[2010, 100_00n]],
-      [],
+      [
+        [9020, 3_400_00n],
+        [9050, -3_400_00n],
+      ],
     ]);
     const { lines } = await journal(institution);
     const closings = (code: number) =>
@@ -423,7 +327,7 @@ describe("a limit is not the customer's money", () => {
     expect([2010, 1141, 9050, 201].map(closings)).toEqual([
       [-100_00n, -150_00n],
       [1_304_90n, 304_90n],
-      [],
+      [-3_400_00n, -4_400_00n],
       [],
     ]);
   });

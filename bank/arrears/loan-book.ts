@@ -78,13 +78,13 @@ export async function loanBook(
   let seen = 0;
   await inParallel(institution.units, UNITS_AT_ONCE, async (unit) => {
     const unpaid = new Set<bigint>();
+    // The memo accounts of loan 0 have secret ids, also if its principal has the usual one.
     for (const code of [
       BorrowerCode.interestDue,
       LaterBorrowerCode.overdue,
       LaterBorrowerCode.overLimit,
     ])
       for await (const page of pagesOf(institution, unit, code))
-        // The memo accounts of loan 0 have secret ids, also if its principal has the usual one.
         for (const account of page.filter((one) => debitBalance(one) > 0n))
           for (const id of [
             account.id,

@@ -116,7 +116,13 @@ async function excessOfLines(
     const [{ contract }, id] = [line, line.account('overLimit')];
     const memo = memos.find((one) => one.id === id);
     if (memo === undefined || debitBalance(memo) === 0n) return null;
-    const bearer = { institution, unit, contract, chargedSide: 'debits', account: () => id } as const;
+    const bearer = {
+      institution,
+      unit,
+      contract,
+      chargedSide: 'debits',
+      account: () => id,
+    } as const;
     const [history] = await principalsSince([bearer], [institution.firstDay], today);
     return { amount: debitBalance(memo), isOverOn: (day: Day) => balanceOn(history!, day) > 0n };
   });

@@ -159,7 +159,11 @@ export async function chargeLines(
   await inParallel(all, all.length, async (uncharged) => {
     try {
       const timing = timingOf(uncharged.loan.contract);
-      const count = await chargeThrough(uncharged, dueDay(timing, indexOn(timing, day + 1)) - 1, present);
+      const count = await chargeThrough(
+        uncharged,
+        dueDay(timing, indexOn(timing, day + 1)) - 1,
+        present,
+      );
       outcomes.charges += count;
     } catch (error) {
       if (!isOfOneCustomer(error)) throw error;

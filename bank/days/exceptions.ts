@@ -2,6 +2,7 @@
 // Each exception is a control record with the business day in `userData32`.
 import { hash } from 'node:crypto';
 import { ArchivedError, TransferFlag } from '../../client/index.ts';
+import { NOTE_CHARACTERS_MAX } from '../../proto/note.ts';
 import { batchesOf } from '../basics/batches.ts';
 import { TransferCode } from '../basics/chart.ts';
 import { type Day, formatDay } from '../basics/dates.ts';
@@ -20,27 +21,46 @@ export interface DayExceptions {
 /** The lookup key (page) of the exceptions. It is far above any date, which other pages have. */
 const EXCEPTIONS_PAGE = 0xffff_fffa;
 const RECORDS_A_CHAIN = 256;
-const TEXT_MAX = 250;
 /** Days for which a credit stays listed: the 13 months in which a payer can claim a correction. */
 const UNCORRECTED_DAYS = 397;
 
 /** Returns a note with as much of a message as a control record can store. */
 export function noteOfMessage(text: string): { text: string } {
-  return { text: text.replace(/[^ -~]/g, ' ').slice(0, TEXT_MAX) };
+  // The message names its customer, so the long id of the account can go.
+  const short = text.replace(/ of account \d+/, '').replace(/[^ -~]/g, ' ');
+  return { text: short.slice(0, NOTE_CHARACTERS_MAX.text) };
 }
 
 /** Stores the bookings that were refused on `day`: a message by the id of each one's account. */
-export function enterRefused(institution: Institution, day: Day, refused: ReadonlyMap<bigint, string>): Promise<void> {
-  const entries = [...refused].map(([id, text]) => ({ ...entryOf(TransferCode.bookingRefused, day, id), note: noteOfMessage(text) }));
+export function enterRefused(
+  institution: Institution,
+  day: Day,
+  refused: ReadonlyMap<bigint, string>,
+): Promise<void> {
+  const entries = [...refused].map(([id, text]) => ({
+    ...entryOf(TransferCode.bookingRefused, day, id),
+    note: noteOfMessage(text),
+  }));
   return enter(institution, day, entries);
 }
 
 /** Reads the bookings that were refused on the closed `day`: a message by the id of each one's account. */
-export async function refusedOn({ controlRecords, firstDay }: Institution, day: Day): Promise<Map<bigint, string>> {
+export async function refusedOn(
+  { controlRecords, firstDay }: Institution,
+  day: Day,
+): Promise<Map<bigint, string>> {
   if (day < firstDay) return new Map();
   const from = (await controlRecords.closed(day)).enteredTimestamp;
-  const rows = await controlRecords.entries({ code: TransferCode.bookingRefused, from, notes: true });
-  return new Map(rows.filter((row) => row.userData32 === day).map((row) => [row.userData128, row.note?.text ?? '']));
+  const rows = await controlRecords.entries({
+    code: TransferCode.bookingRefused,
+    from,
+    notes: true,
+  });
+  return new Map(
+    rows
+      .filter((row) => row.userData32 === day)
+      .map((row) => [row.userData128, row.note?.text ?? '']),
+  );
 }
 
 /**
@@ -57,13 +77,17 @@ export async function enterValueDated(
   const ids = [...accounts.keys()];
   if (ids.length === 0) return;
   const unit = institution.unitOf(ids[0]!);
-  const [from, to] = [(await institution.startOf(day, unit)) + 1n, await controlRecords.cutOf(day, unit)];
+  const [from, to] = [
+    (await institution.startOf(day, unit)) + 1n,
+    await controlRecords.cutOf(day, unit),
+  ];
   if (from > to) return;
   const query = { from, to, side: 'credits' } as const;
   const entries: ControlEntry[] = [];
   try {
     for (const { account, transfers, nextPageToken } of await client.statementPages(ids, query)) {
-      if (nextPageToken === null && !transfers.some(({ flags }) => flags & TransferFlag.noted)) continue;
+      if (nextPageToken === null && !transfers.some(({ flags }) => flags & TransferFlag.noted))
+        continue;
       const latest = formatDay(Math.min(accounts.get(account.id)!, day - 1));
       for await (const row of client.statement(account.id, { ...query, notes: true }))
         if (isPayment(row) && row.note?.valueDay && row.note.valueDay <= latest)
@@ -80,14 +104,18 @@ export async function dayExceptions(institution: Institution): Promise<DayExcept
   const { client, controlRecords, firstDay } = institution;
   const worked = await controlRecords.newest(TransferCode.worked);
   if (worked === null) return { refused: [], uncorrected: [] };
-  const from = (await controlRecords.closed(Math.max(firstDay, worked - UNCORRECTED_DAYS))).enteredTimestamp;
+  const from = (await controlRecords.closed(Math.max(firstDay, worked - UNCORRECTED_DAYS)))
+    .enteredTimestamp;
   const rows = await controlRecords.entries({ code: TransferCode.valueDayIgnored, from });
   const listed = new Map(rows.map((row) => [markerIdOf(institution, row.userData128), row]));
   for (const ids of batchesOf([...listed.keys()], RECORDS_A_CHAIN))
     for (const marker of await client.lookupTransfers(ids)) listed.delete(marker.id);
   return {
     refused: [...(await refusedOn(institution, worked)).values()],
-    uncorrected: [...listed.values()].map((row) => ({ transferId: row.userData128, bookedOn: row.userData32 })),
+    uncorrected: [...listed.values()].map((row) => ({
+      transferId: row.userData128,
+      bookedOn: row.userData32,
+    })),
   };
 }
 
@@ -96,7 +124,11 @@ function entryOf(code: number, day: Day, id: bigint): ControlEntry {
 }
 
 /** Stores exceptions. Runners that overlap may store one twice, so readers drop duplicates. */
-async function enter({ controlRecords }: Institution, day: Day, entries: readonly ControlEntry[]): Promise<void> {
+async function enter(
+  { controlRecords }: Institution,
+  day: Day,
+  entries: readonly ControlEntry[],
+): Promise<void> {
   for (const some of batchesOf(entries, RECORDS_A_CHAIN)) {
     const digest = hash('sha256', some.map(({ userData128 }) => userData128).join());
     await controlRecords.enter(day, `the exceptions ${digest}`, some);

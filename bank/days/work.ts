@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import type { Account } from '../../client/index.ts';
+import { batchesOf } from '../basics/batches.ts';
 import {
   BorrowerCode,
   debitBalance,
@@ -19,7 +20,6 @@ import { dueDatesOn } from '../interest/accrual.ts';
 import { codesIn } from '../interest/deposit-product.ts';
 import type { Loan } from '../loans/loan.ts';
 import { BATCH_LOANS } from '../loans/uncharged.ts';
-import { batchesOf } from '../basics/batches.ts';
 import { openOverdrawn, unarrangedProductOn } from '../overdrafts/unarranged.ts';
 import { forAccountsAt } from './accounts-at.ts';
 import {
@@ -123,7 +123,9 @@ export async function* workDays(
       onProgress: () => onProgress(day, outcomes.loans + outcomes.deposits),
     });
     await progress.storeRefusals();
-    await institution.controlRecords.enter(day, 'the work', [workedEntry(day, worked.refusals.count)]);
+    await institution.controlRecords.enter(day, 'the work', [
+      workedEntry(day, worked.refusals.count),
+    ]);
     yield worked;
   }
 }
@@ -210,12 +212,13 @@ async function workDeposits(work: DayWork, code: number): Promise<void> {
     for (const [deposit, account] of await outcomes.strays.depositsAmong(accounts)) {
       outcomes.deposits += 1;
       interest.addDeposit(deposit, -debitBalance(account));
-      if (deposit.contract.maturity === null && account.creditsPosted > 0n) savings.push(account.id);
+      if (deposit.contract.maturity === null && account.creditsPosted > 0n)
+        savings.push(account.id);
       if (isDue(deposit, account, day) || work.retried.has(account.id)) due.push(deposit);
       else if (mayBeOwed(deposit, day)) owed.push(deposit);
     }
     for (const ids of batchesOf(savings, BATCH_LOANS))
- await enterValueDated(work.institution, day, new Map(ids.map((id) => [id, day])));
+      await enterValueDated(work.institution, day, new Map(ids.map((id) => [id, day])));
     await posting.add(due);
     await closed.add(owed);
     work.onProgress();

@@ -77,8 +77,11 @@ export function postingAfter(
   const termsThen = termsOn(terms, contract.product, Math.max(first, through))!;
   const { rounding, deposit: rulesThen } = termsThen;
   const term = contractOn(terms, contract, amountOfTerm(state, first), first);
-  const carry = sum(principal.movements.map((one) => (one.countsFrom === posted.through && one.carry) || 0n));
-  const earned = posted.carried + carry + earnedOver(terms, term, principal, first, through, brought);
+  const carry = sum(
+    principal.movements.map((one) => (one.countsFrom === posted.through && one.carry) || 0n),
+  );
+  const earned =
+    posted.carried + carry + earnedOver(terms, term, principal, first, through, brought);
   const { amount: gross, carried } = rounded(earned, rounding);
   // The daily accrual also covers an overdraft limit, which is booked as a credit, so the posting's
   // adjustment takes that interest out again.

@@ -288,7 +288,10 @@ export function movementOf(loan: InterestBearer, row: AccountTransfer, day: Day)
   const movement = { day, countsFrom: day, amount: isPosted ? amount : 0n };
   if (isLimitId(row.debitAccountId) || isLimitId(row.creditAccountId))
     return { ...movement, isOfLimit: true };
-  if (loan.chargedSide === 'credits' && [row.debitAccountId, row.creditAccountId].includes(loan.account('interestDue'))) {
+  if (
+    loan.chargedSide === 'credits' &&
+    [row.debitAccountId, row.creditAccountId].includes(loan.account('interestDue'))
+  ) {
     const { shifts, carries } = shiftsIn([row]);
     const dated = { ...movement, countsFrom: row.userData32 };
     if (shifts[0]) return { ...dated, amount: -shifts[0].amount };

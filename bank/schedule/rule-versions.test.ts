@@ -36,5 +36,10 @@ it('keeps version 1 for an institution that has not switched', () => {
 });
 
 it('stops interest accrual at the switches to versions 3 and 4', () => {
-  expect([99, 199, 200, 300].map((day) => rulesOn(DATES, day).expiresOn)).toEqual([200, 200, 300, NEVER]);
+  expect([99, 199, 200, 300].map((day) => rulesOn(DATES, day).expiresOn)).toEqual([
+    200,
+    200,
+    300,
+    NEVER,
+  ]);
 });

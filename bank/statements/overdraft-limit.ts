@@ -1,7 +1,12 @@
-import type { Account, AccountTransfer, Balances, EvenkeelClient } from '../../client/index.ts';
+import {
+  type Account,
+  type AccountTransfer,
+  type Balances,
+  type EvenkeelClient,
+  ownBalanceOf,
+} from '../../client/index.ts';
 import { inChunks } from './chunks.ts';
 import type { StatementPeriod } from './periods.ts';
-import { balanceOf } from './rows.ts';
 
 /**
  * Removes the overdraft limit from a statement's balances. They include it because a limit is
@@ -44,6 +49,6 @@ export function withoutLimit<
     ...statement,
     rows: rows(),
     period: { ...period, opening: at('opening'), closing: at('closing') },
-    limit: async () => -balanceOf(await lent.closing()),
+    limit: async () => ownBalanceOf(await period.closing(), await lent.closing()).limit,
   };
 }

@@ -81,9 +81,15 @@ export async function creditAsOf(
   const { id, accountId, amount, valueDay, from = institution.own('cash'), note } = order;
   assertId('account', accountId);
   assertId('from', from);
-  const [account, payer] = await Promise.all([load(institution, 'account', accountId), load(institution, 'from', from)]);
+  const [account, payer] = await Promise.all([
+    load(institution, 'account', accountId),
+    load(institution, 'from', from),
+  ]);
   if (!(payer.flags & AccountFlag.spread) || isReservedId(from))
-    refuse('from', 'must be a spread account, such as cash; pay from another by a transfer, and correct that');
+    refuse(
+      'from',
+      'must be a spread account, such as cash; pay from another by a transfer, and correct that',
+    );
   const credit = {
     ...{ id, debitAccountId: from, creditAccountId: accountId, amount, ledger: ledger.number },
     code: TransferCode.datedCredit,
@@ -102,17 +108,27 @@ async function isSame({ client }: Institution, credit: NewTransfer): Promise<boo
   return fields.every((field) => booked?.[field] === credit[field]);
 }
 
-async function correctTransfer(institution: Institution, order: DatedTransfer): Promise<CreditReceipt> {
+async function correctTransfer(
+  institution: Institution,
+  order: DatedTransfer,
+): Promise<CreditReceipt> {
   const { client, ledger } = institution;
   const { transferId } = order;
   assertId('transfer', transferId);
   const [transfer] = await client.lookupTransfers([transferId], { notes: true });
   const name = `transfer ${formatId(transferId)}`;
   if (transfer?.ledger !== ledger.number)
-    throw new BankError('order_unknown', `transfer: ${ledger.currency} has no ${name}; check the id`);
+    throw new BankError(
+      'order_unknown',
+      `transfer: ${ledger.currency} has no ${name}; check the id`,
+    );
   if (!isPayment(transfer)) refuse('transfer', `${name} pays no money; name the one that posts it`);
   const noted = transfer.note?.valueDay;
-  const day = order.valueDay ?? (noted ? parseDay('value-day', noted) : refuse('value-day', `missing, and the note of ${name} has none`));
+  const day =
+    order.valueDay ??
+    (noted
+      ? parseDay('value-day', noted)
+      : refuse('value-day', `missing, and the note of ${name} has none`));
   return correctBooked(institution, transfer, [{ day, amount: transfer.amount }]);
 }
 
@@ -130,8 +146,17 @@ export async function correctBooked(
 ): Promise<CreditReceipt> {
   const account = await load(institution, 'transfer', creditAccountId);
   // Between units, the account's unit has booked the transfer later than its timestamp says.
-  const row = await findRow(institution.client, account.id, { from: timestamp, side: 'credits' }, ({ id }) => id === transferId);
-  const credit = await dayOfBooking(institution, institution.unitOf(account.id), row!.bookedTimestamp);
+  const row = await findRow(
+    institution.client,
+    account.id,
+    { from: timestamp, side: 'credits' },
+    ({ id }) => id === transferId,
+  );
+  const credit = await dayOfBooking(
+    institution,
+    institution.unitOf(account.id),
+    row!.bookedTimestamp,
+  );
   return correct(institution, { account, transferId, parts, credit });
 }
 
@@ -151,12 +176,23 @@ function correct(institution: Institution, correction: Correction): Promise<Cred
   return untilBooked(WHAT, async () => {
     const [marker] = await client.lookupTransfers([id]);
     if (marker === undefined) {
-      isNew = await book(institution, await institution.present(), correction, { id, userData32: day });
+      isNew = await book(institution, await institution.present(), correction, {
+        id,
+        userData32: day,
+      });
       return READ_AGAIN;
     }
     if (marker.userData32 !== day)
-      throw new BankError('id_used', `value-day: the transfer was corrected as of ${formatDay(marker.userData32)}, and can't be again`);
-    return { isNew, day, interest: BigInt.asIntN(128, marker.userData128), tax: BigInt.asIntN(64, marker.userData64) };
+      throw new BankError(
+        'id_used',
+        `value-day: the transfer was corrected as of ${formatDay(marker.userData32)}, and can't be again`,
+      );
+    return {
+      isNew,
+      day,
+      interest: BigInt.asIntN(128, marker.userData128),
+      tax: BigInt.asIntN(64, marker.userData64),
+    };
   });
 }
 
@@ -170,7 +206,10 @@ async function book(
   const { today } = present;
   const [bookedOn, money] = typeof credit === 'number' ? [credit, []] : [today, [credit]];
   if (marker.userData32 < institution.firstDay || marker.userData32 > bookedOn)
-    refuse('value-day', `must be from ${formatDay(institution.firstDay)} to the booking day ${formatDay(bookedOn)}`);
+    refuse(
+      'value-day',
+      `must be from ${formatDay(institution.firstDay)} to the booking day ${formatDay(bookedOn)}`,
+    );
   const deposit = savingsOf(institution, account);
   const refusal = staleDay(institution, today, WHAT, 0) ?? blockOn(WHAT, money, [account]);
   if (refusal !== null) throw refusal;
@@ -180,15 +219,25 @@ async function book(
   const shifts = shiftsOf(parts, bookedOn);
   const ofSavings = deposit && (await correctSavings(deposit, shifts, present));
   const ofCurrent = ofSavings ? shiftsOf(ofSavings.paidOut, today) : shifts;
-  const ofOverdraft = overdraft && ofCurrent.length > 0 ? await correctOverdraft(overdraft, ofCurrent, present) : null;
+  const ofOverdraft =
+    overdraft && ofCurrent.length > 0
+      ? await correctOverdraft(overdraft, ofCurrent, present)
+      : null;
   const record = {
     ...{ debitAccountId: institution.own('granted'), creditAccountId: account.id, amount: 0n },
     ...{ ledger: account.ledger, code: TransferCode.valueDated, ...marker },
     userData64: BigInt.asUintN(64, ofSavings?.tax ?? 0n),
     userData128: BigInt.asUintN(128, (ofSavings?.interest ?? 0n) + (ofOverdraft?.interest ?? 0n)),
   };
-  const all = [...money, ...(ofSavings?.transfers ?? []), ...(ofOverdraft?.transfers ?? []), record];
-  const results = await (ofOverdraft ? sendAsVersion(overdraft!, version!, all) : institution.client.createTransfers(chain(all)));
+  const all = [
+    ...money,
+    ...(ofSavings?.transfers ?? []),
+    ...(ofOverdraft?.transfers ?? []),
+    record,
+  ];
+  const results = await (ofOverdraft
+    ? sendAsVersion(overdraft!, version!, all)
+    : institution.client.createTransfers(chain(all)));
   if (results === READ_AGAIN) return false;
   const reason = reasonOf(results);
   const isIdTaken = money.length > 0 && /^(exists|id_)/.test(results[0]!.status);
@@ -203,11 +252,17 @@ function savingsOf(institution: Institution, account: Account): Deposit | null {
   if (currentIdsOf(institution, account.id >> 64n).includes(account.id)) return null;
   const deposit = Deposit.of(institution, account);
   if (deposit?.contract.maturity === null) return deposit;
-  refuse('account', `${formatId(account.id)} is neither a current nor a savings account; for a loan use 'evenkeel loan correct'`);
+  refuse(
+    'account',
+    `${formatId(account.id)} is neither a current nor a savings account; for a loan use 'evenkeel loan correct'`,
+  );
 }
 
 async function load({ client, ledger }: Institution, field: string, id: bigint): Promise<Account> {
   const [account] = await client.lookupAccounts([id]);
   if (account?.ledger === ledger.number) return account;
-  throw new BankError('account_unknown', `${field}: ${ledger.currency} has no account ${formatId(id)}; check the id`);
+  throw new BankError(
+    'account_unknown',
+    `${field}: ${ledger.currency} has no account ${formatId(id)}; check the id`,
+  );
 }

@@ -55,12 +55,21 @@ export async function correctOverdraft(
   const income = institution.own('interestIncome');
   const refunds = [
     overdraft.transfer(TransferCode.refund, income, due, uncollected),
-    overdraft.transfer(TransferCode.refund, income, overdraft.account('current'), replayed.refund - uncollected),
+    overdraft.transfer(
+      TransferCode.refund,
+      income,
+      overdraft.account('current'),
+      replayed.refund - uncollected,
+    ),
   ].filter(({ amount }) => amount > 0n);
 
   // Charges use the rates in force then, so retroactive rates need their own correction.
   const is = withShifts(was!, replayed.shifts);
-  const change = principalOver(contract.firstDay, today - 1, (day) => is.owedOn(day) - was!.owedOn(day));
+  const change = principalOver(
+    contract.firstDay,
+    today - 1,
+    (day) => is.owedOn(day) - was!.owedOn(day),
+  );
   const rates = withBackdated(terms, backdated, contract.product);
   const repricing = transfersOfRepricing(overdraft, terms, rates, change, present).slice(0, 2);
   const repriced = BigInt.asIntN(128, repricing[0]!.userData128!);
@@ -99,7 +108,12 @@ async function replayCharges(
     const payment = rows.slice(i).find(({ code }) => code === TransferCode.overdraftInterest);
     if (payment === undefined) sums.uncollected += amount;
     else {
-      const day: Day = await institution.controlRecords.dayOf(unit, payment.bookedTimestamp, first, today);
+      const day: Day = await institution.controlRecords.dayOf(
+        unit,
+        payment.bookedTimestamp,
+        first,
+        today,
+      );
       shifts.push(...shiftsOf([{ day, amount }], today));
     }
   }

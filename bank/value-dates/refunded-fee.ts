@@ -19,17 +19,25 @@ export async function correctForRefund(loan: Loan, id: bigint): Promise<bigint> 
   if ((await Overdraft.find(institution, await institution.present(), party)) === null) return 0n;
   const [fees, current] = [loan.account('feesDue'), loan.account('current')];
   const query = { code: TransferCode.feeRefunded, reversed: true };
-  const refund = await findRow(client, fees, query, (row) => row.userData128 === id && row.creditAccountId === current);
+  const refund = await findRow(
+    client,
+    fees,
+    query,
+    (row) => row.userData128 === id && row.creditAccountId === current,
+  );
   if (refund === undefined) return 0n;
   const earlier = { code: TransferCode.payment, reversed: true, to: refund.timestamp };
-  const payments = (await Array.fromAsync(client.statement(fees, earlier))).filter((row) => row.debitAccountId === current);
+  const payments = (await Array.fromAsync(client.statement(fees, earlier))).filter(
+    (row) => row.debitAccountId === current,
+  );
   // A payment of just this amount is the fee's. Otherwise the refund is for the newest payments.
   const own = payments.find(({ amount }) => amount === refund.amount);
   const parts: DatedAmount[] = [];
   let left = refund.amount;
   for (const payment of own ? [own] : payments) {
     const amount = min(left, payment.amount);
-    if (amount > 0n) parts.push({ day: await dayOfBooking(institution, unit, payment.timestamp), amount });
+    if (amount > 0n)
+      parts.push({ day: await dayOfBooking(institution, unit, payment.timestamp), amount });
     left -= amount;
   }
   if (parts.length === 0) return 0n;
@@ -37,7 +45,8 @@ export async function correctForRefund(loan: Loan, id: bigint): Promise<bigint> 
     return (await correctBooked(institution, refund, parts)).interest;
   } catch (error) {
     // The refund stands, also where the overdraft can't be corrected.
-    if (error instanceof BankError && ['written_off', 'release_too_old'].includes(error.code)) return 0n;
+    if (error instanceof BankError && ['written_off', 'release_too_old'].includes(error.code))
+      return 0n;
     throw error;
   }
 }

@@ -63,24 +63,41 @@ async function lockOf(deposit: Deposit): Promise<NewTransfer> {
  * Computes each of the deposit's postings without and with `shifts`, and returns the differences.
  * Each difference that stays on the deposit earns interest from the day after its period.
  */
-async function replayPostings(deposit: Deposit, shifts: readonly DatedAmount[], { terms, today }: BankState) {
+async function replayPostings(
+  deposit: Deposit,
+  shifts: readonly DatedAmount[],
+  { terms, today }: BankState,
+) {
   const { institution, contract, rules } = deposit;
   const state = await readDeposit(deposit, today);
   const [whole] = await balancesSince([deposit], [contract.firstDay], today);
   const [principal, limit] = apartFromLimit(whole!, state.lender);
   // The carries of earlier corrections follow from their shifts.
   const booked = principal.movements.filter(({ carry }) => carry === undefined);
-  const dated = (one: DatedAmount): Movement => ({ day: today, countsFrom: one.day, amount: one.amount });
+  const dated = (one: DatedAmount): Movement => ({
+    day: today,
+    countsFrom: one.day,
+    amount: one.amount,
+  });
   const histories = [booked, [...booked, ...shifts.map(dated)]];
   const query = { code: TransferCode.charge, side: 'credits', limit: 1 } as const;
-  const oldest = chargedIn(deposit, await institution.client.accountTransfers(deposit.account('interestDue'), query));
+  const oldest = chargedIn(
+    deposit,
+    await institution.client.accountTransfers(deposit.account('interestDue'), query),
+  );
   // An import has stored the interest that was accrued before the first day.
-  const start = oldest !== null && oldest.through < contract.firstDay ? oldest : neverCharged(deposit);
+  const start =
+    oldest !== null && oldest.through < contract.firstDay ? oldest : neverCharged(deposit);
   const differences: DepositPosting[] = [];
   let posted = [start, start];
   while (posted[0]!.through < state.posted.through) {
     const [was, is] = histories.map((movements, side) => {
-      const then = { ...state, limit, posted: posted[side]!, principal: { ...principal, movements } };
+      const then = {
+        ...state,
+        limit,
+        posted: posted[side]!,
+        principal: { ...principal, movements },
+      };
       return postingAfter(then, state.posted.through, terms)!;
     }) as [DepositPosting, DepositPosting];
     posted = [was.next, is.next];
@@ -89,5 +106,8 @@ async function replayPostings(deposit: Deposit, shifts: readonly DatedAmount[], 
     differences.push({ ...is, gross: is.gross - was.gross, taxes, net, accrued: 0n });
     if (!rules.payOut) histories[1]!.push(dated({ day: is.next.through + 1, amount: net }));
   }
-  return { differences, carry: { day: state.posted.through, amount: posted[1]!.carried - posted[0]!.carried } };
+  return {
+    differences,
+    carry: { day: state.posted.through, amount: posted[1]!.carried - posted[0]!.carried },
+  };
 }

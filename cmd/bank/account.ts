@@ -6,6 +6,7 @@ import { unwrap } from '../cluster/bank-calls.ts';
 import { partyInUnit, UNIT_OPTION } from '../cluster/unit-party.ts';
 import { addAccountCommands } from '../ledger/account.ts';
 import { accountIdOf, parseAccount } from '../ledger/account-arg.ts';
+import { addCredit } from './credit.ts';
 import {
   forInstitution,
   type InstitutionFlags,
@@ -13,7 +14,6 @@ import {
   moneyText,
   withInstitution,
 } from './institutions.ts';
-import { addCredit } from './credit.ts';
 import { addOverdraft } from './overdraft.ts';
 
 export function register(program: Command): void {

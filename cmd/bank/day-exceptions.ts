@@ -12,12 +12,18 @@ function listed(heading: string, items: readonly string[]): string[] {
 }
 
 export function refusedText({ ledger }: Institution, { refused }: DayExceptions): string[] {
-  return listed(`${ledger.currency}: ${plural(refused.length, 'booking')} refused, which each day's work tries again`, refused);
+  return listed(
+    `${ledger.currency}: ${plural(refused.length, 'booking')} refused, which each day's work tries again`,
+    refused,
+  );
 }
 
 export function uncorrectedText({ ledger }: Institution, { uncorrected }: DayExceptions): string[] {
   return listed(
     `${ledger.currency}: ${plural(uncorrected.length, 'credit')} with an earlier value day; correct the interest with 'evenkeel account credit --transfer ID'`,
-    uncorrected.map(({ transferId, bookedOn }) => `transfer ${formatId(transferId)}, booked on ${formatDay(bookedOn)}`),
+    uncorrected.map(
+      ({ transferId, bookedOn }) =>
+        `transfer ${formatId(transferId)}, booked on ${formatDay(bookedOn)}`,
+    ),
   );
 }

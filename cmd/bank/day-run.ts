@@ -77,7 +77,8 @@ async function run(
     refused.first ||= refusals.first;
   }
   if (days > 0 && !flags.json)
- for (const text of uncorrectedText(institution, await dayExceptions(institution))) console.error(`warning: ${text}`);
+    for (const text of uncorrectedText(institution, await dayExceptions(institution)))
+      console.error(`warning: ${text}`);
   if (days === 0 && !flags.json)
     console.log(`${name}: all closed days have their interest and charges`);
   if (refused.count === 0) return;

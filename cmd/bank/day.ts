@@ -140,7 +140,10 @@ async function status(all: readonly Institution[], flags: InstitutionsFlags): Pr
         ]),
   );
   for (const [institution, { exceptions }] of flags.json ? [] : found)
-    for (const text of [...refusedText(institution, exceptions), ...uncorrectedText(institution, exceptions)])
+    for (const text of [
+      ...refusedText(institution, exceptions),
+      ...uncorrectedText(institution, exceptions),
+    ])
       console.log(`\n${text}`);
 }
 
@@ -158,7 +161,10 @@ async function statusOf(institution: Institution) {
     unworkedDays: open - unworked,
     overdueDays: overdueDays(institution, open, institution.clock.nowMs()),
     refused: exceptions.refused,
-    uncorrected: exceptions.uncorrected.map((one) => ({ ...one, bookedOn: formatDay(one.bookedOn) })),
+    uncorrected: exceptions.uncorrected.map((one) => ({
+      ...one,
+      bookedOn: formatDay(one.bookedOn),
+    })),
   };
   return { row, exceptions };
 }

@@ -9,6 +9,7 @@ import {
   spreadAccountId,
 } from '../../client/index.ts';
 import { lookUpConsistent } from '../../tools/statements/consistent-accounts.ts';
+import { lendersOf, limitFields } from '../../tools/statements/limits.ts';
 import { FailedError, MisuseError } from '../../tools/terminal/exit.ts';
 import { formatId, parseId, parseLedger, parseWhole } from '../../tools/terminal/parse.ts';
 import { amountText, balanceLines, printOut, toJson } from '../../tools/terminal/show.ts';
@@ -136,10 +137,15 @@ async function show(
   const ledgers = await client.ledgers();
   const accounts = await lookUpConsistent(client, wanted);
   const named = await namesByAccount(client, accounts);
+  const lenders = await lendersOf(client, accounts);
   for (const account of accounts) {
-    const names = named.get(account.id);
-    const text = accountText(ledgers, account, names);
-    printOut(flags, { ...account, available: availableOf(account), names }, text);
+    const [names, lender] = [named.get(account.id), lenders.get(account.id)];
+    const text = accountText(ledgers, account, names, lender);
+    printOut(
+      flags,
+      { ...account, available: availableOf(account), ...limitFields(account, lender), names },
+      text,
+    );
   }
   const missing = wanted.filter((id) => !accounts.some((account) => account.id === id));
   if (missing.length > 0) throw noAccount(missing);
@@ -149,6 +155,7 @@ function accountText(
   ledgers: readonly Ledger[],
   account: Account,
   names?: readonly (string | null)[],
+  lender?: Account,
 ): string {
   const amount = (minor: bigint) => amountText({ ledgers }, account.ledger, minor);
   return [
@@ -157,7 +164,7 @@ function accountText(
       ? []
       : [`  names    ${names.map((name) => name ?? ERASED_NAME).join(', ')}`]),
     `  ledger   ${account.ledger}, code ${account.code}, flags ${flagsText(account.flags)}`,
-    ...balanceLines(account, amount),
+    ...balanceLines(account, amount, lender),
     ...userDataLines(account),
     ...(isBlocked(account)
       ? [`  it is ${blockedText(account)}; 'evenkeel block list ${formatId(account.id)}' shows why`]

@@ -2,6 +2,7 @@ import { type Command, Option } from 'commander';
 import { parseDay } from '../../bank/index.ts';
 import { balancesOn } from '../../bank/statements/periods.ts';
 import { availableOf, ClientError, type EvenkeelClient } from '../../client/index.ts';
+import { lendersOf, limitFields } from '../../tools/statements/limits.ts';
 import { formatId } from '../../tools/terminal/parse.ts';
 import { amountText, balanceLines, toJson } from '../../tools/terminal/show.ts';
 import { parseTimestamp } from '../../tools/terminal/time.ts';
@@ -46,14 +47,25 @@ async function showDay(
   const [owner] = await client.lookupAccounts([id]);
   if (owner === undefined) throw noAccount([id]);
   const balances = await balancesOn(client, owner, day);
+  const found = (await lendersOf(client, [owner])).get(id);
+  const lender = found && (await balancesOn(client, found, day));
   if (flags.json) {
-    console.log(toJson({ id, day: date, ledger: owner.ledger, ...balances, final: true }));
+    console.log(
+      toJson({
+        id,
+        day: date,
+        ledger: owner.ledger,
+        ...balances,
+        ...limitFields(balances, lender),
+        final: true,
+      }),
+    );
     return;
   }
   const ledgers = await client.ledgers();
   const amount = (minor: bigint) => amountText({ ledgers }, owner.ledger, minor);
   const head = `account ${formatId(id)} at the end of the business day ${date}`;
-  console.log([head, ...balanceLines(balances, amount)].join('\n'));
+  console.log([head, ...balanceLines(balances, amount, lender)].join('\n'));
 }
 
 async function show(client: EvenkeelClient, account: string, flags: Flags): Promise<void> {
@@ -64,9 +76,16 @@ async function show(client: EvenkeelClient, account: string, flags: Flags): Prom
     const when = flags.at === undefined ? '' : `, or not yet at ${flags.at}`;
     throw noAccount([id], when);
   });
+  const lender = (await lendersOf(client, [{ id, ledger: balance.ledger }], at)).get(id);
   if (flags.json) {
     console.log(
-      toJson({ id, ...(at === 0n ? {} : { at }), ...balance, available: availableOf(balance) }),
+      toJson({
+        id,
+        ...(at === 0n ? {} : { at }),
+        ...balance,
+        available: availableOf(balance),
+        ...limitFields(balance, lender),
+      }),
     );
     return;
   }
@@ -77,7 +96,7 @@ async function show(client: EvenkeelClient, account: string, flags: Flags): Prom
   console.log(
     [
       `account ${formatId(id)} ${when}`,
-      ...balanceLines(balance, amount),
+      ...balanceLines(balance, amount, lender),
       ...(isOpen ? ['  not final: nothing was booked after that time yet'] : []),
     ].join('\n'),
   );

@@ -1,4 +1,5 @@
 import type { Command } from 'commander';
+import { inChunks } from '../../bank/statements/chunks.ts';
 import type {
   Account,
   AccountQuery,
@@ -9,12 +10,13 @@ import type {
 } from '../../client/index.ts';
 import { ArchivedError } from '../../client/index.ts';
 import { rereadConsistent } from '../../tools/statements/consistent-accounts.ts';
+import { lendersOf, limitFields } from '../../tools/statements/limits.ts';
 import { notedRows } from '../../tools/statements/noted-rows.ts';
 import { MisuseError } from '../../tools/terminal/exit.ts';
 import { noteLine } from '../../tools/terminal/note.ts';
 import { printing, printLine, printTable } from '../../tools/terminal/output.ts';
 import { formatId, parseAmount, parseLedger, parseWhole } from '../../tools/terminal/parse.ts';
-import { amountText, toJson } from '../../tools/terminal/show.ts';
+import { amountText, balanceText, toJson } from '../../tools/terminal/show.ts';
 import { parseTimestamp, timeText } from '../../tools/terminal/time.ts';
 import { type ConnectionFlags, withClient, withConnection } from '../cluster/connect.ts';
 import { asList } from '../options/list.ts';
@@ -169,12 +171,26 @@ async function printAccounts(
   // With `--unit`, keep the rows as they are: they show that unit's part of each spread account,
   // and may be as of a past time.
   const accounts = flags.unit === undefined ? rereadConsistent(client, queried) : queried;
+  const rows = withLenders(client, accounts, query.at);
   if (flags.json) {
-    for await (const account of accounts) await printLine(toJson(account), signal);
+    for await (const [account, lender] of rows)
+      await printLine(toJson({ ...account, ...limitFields(account, lender) }), signal);
     return;
   }
   const header = ['created', 'account', 'code', 'debits posted', 'credits posted', 'balance'];
-  await printTable(header, accountLines(ledgers, accounts), signal);
+  await printTable(header, accountLines(ledgers, rows), signal);
+}
+
+/** Yields each account with the account that lends it an overdraft limit, if there is one. */
+async function* withLenders(
+  client: EvenkeelClient,
+  accounts: AsyncIterable<Account>,
+  at: bigint | undefined,
+): AsyncGenerator<[Account, Account | undefined], void, undefined> {
+  for await (const chunk of inChunks(accounts)) {
+    const lenders = await lendersOf(client, chunk, at);
+    for (const account of chunk) yield [account, lenders.get(account.id)];
+  }
 }
 
 async function unitFilterOf(
@@ -194,9 +210,10 @@ async function unitFilterOf(
 
 async function* accountLines(
   ledgers: readonly Ledger[],
-  accounts: AsyncIterable<Account>,
+  accounts: AsyncIterable<[Account, Account | undefined]>,
 ): AsyncGenerator<string[], void, undefined> {
-  for await (const { id, ledger, code, timestamp, debitsPosted, creditsPosted } of accounts) {
+  for await (const [account, lender] of accounts) {
+    const { id, ledger, code, timestamp, debitsPosted, creditsPosted } = account;
     const amount = (minor: bigint) => amountText({ ledgers }, ledger, minor);
     yield [
       timeText(timestamp),
@@ -204,7 +221,7 @@ async function* accountLines(
       `${code}`,
       amount(debitsPosted),
       amount(creditsPosted),
-      amount(creditsPosted - debitsPosted),
+      balanceText(account, lender, amount),
     ];
   }
 }

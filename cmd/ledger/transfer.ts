@@ -12,6 +12,7 @@ import {
   type TransferResult,
   voidOf,
 } from '../../client/index.ts';
+import { lendersOf } from '../../tools/statements/limits.ts';
 import { readableIn } from '../../tools/statements/readable.ts';
 import { FailedError, MisuseError } from '../../tools/terminal/exit.ts';
 import {
@@ -21,7 +22,7 @@ import {
   parseLedger,
   parseWhole,
 } from '../../tools/terminal/parse.ts';
-import { amountText, pendingTexts, toJson } from '../../tools/terminal/show.ts';
+import { amountText, balanceText, pendingTexts, toJson } from '../../tools/terminal/show.ts';
 import { type ConnectionFlags, withClient, withConnection } from '../cluster/connect.ts';
 import { type NoteFlags, noteFromFlags, withNote } from '../options/note.ts';
 import { type AccountArg, accountIdOf, parseAccount } from './account-arg.ts';
@@ -271,20 +272,21 @@ async function finish(
     console.log(`transfer ${transferId}: ${status}${booked}`);
     if (readable === 'none') return;
     const { debitAccountId, creditAccountId } = transfer;
-    const debit = debitAccount ?? (await balancesNow(client, debitAccountId));
-    console.log(balanceText(debitName ?? formatId(debitAccountId), debit, ledger));
-    const credit = creditAccount ?? (await balancesNow(client, creditAccountId));
-    console.log(balanceText(creditName ?? formatId(creditAccountId), credit, ledger));
+    const sides = [
+      [debitAccountId, debitName, debitAccount],
+      [creditAccountId, creditName, creditAccount],
+    ] as const;
+    const owners = sides.map(([id]) => ({ id, ledger: ledger.number }));
+    const lenders = await lendersOf(client, owners).catch(ignoreFailure);
+    const money = (minor: bigint) => amountText({ ledgers: [ledger] }, ledger.number, minor);
+    for (const [id, name, after] of sides) {
+      const balances = after ?? (await balancesNow(client, id));
+      const text =
+        balances && lenders
+          ? balanceText(balances, lenders.get(id), money, pendingTexts(balances, money))
+          : 'unknown';
+      console.log(`  balance of ${name ?? formatId(id)} is now ${text}`);
+    }
   }
   if (!result.ok) throw refusalOf(transfer, status);
-}
-
-function balanceText(name: string, balances: Balances | undefined, ledger: Ledger): string {
-  const account = `  balance of ${name} is now`;
-  if (balances === undefined) return `${account} unknown`;
-  const amount = (minor: bigint) => amountText({ ledgers: [ledger] }, ledger.number, minor);
-  const { creditsPosted, debitsPosted } = balances;
-  const pending = pendingTexts(balances, amount);
-  const more = pending.length === 0 ? '' : ` (${pending.join(', ')})`;
-  return `${account} ${amount(creditsPosted - debitsPosted)}${more}`;
 }

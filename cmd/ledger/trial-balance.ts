@@ -9,10 +9,16 @@ import {
   type Ledger,
   type TrialBalance,
 } from '../../client/index.ts';
+import { BorrowerCode, OverdraftCode } from '../../proto/bank/codes.ts';
 import { chartsOf } from '../../tools/statements/charts.ts';
 import { FailedError, MisuseError } from '../../tools/terminal/exit.ts';
 import { parseLedger, parseWhole } from '../../tools/terminal/parse.ts';
-import { amountText, table, toJson } from '../../tools/terminal/show.ts';
+import {
+  amountText,
+  balanceText as ownBalanceText,
+  table,
+  toJson,
+} from '../../tools/terminal/show.ts';
 import { type ConnectionFlags, withClient, withConnection } from '../cluster/connect.ts';
 
 const EPOCH_MAX = 2 ** 32 - 1;
@@ -93,6 +99,7 @@ export function balanceText(
         ? `${name}: the server that answered is too old to give settled sums`
         : `${name}, settled\n${codesText(settled, amount, charts.get(ledger))}\n${verdictOf(settled)}`,
     );
+    if (settled !== undefined && charts.has(ledger)) first.push(...limitsText(settled, amount));
     if (!isDeepStrictEqual(settled, codes)) {
       later.push(
         `${name}, as the units have booked it\n${codesText(codes, amount, charts.get(ledger))}`,
@@ -105,6 +112,18 @@ export function balanceText(
     first.push(`there is no account${where}`);
   }
   return [`trial balance of epoch ${balance.epoch}`, ...first, ...later].join('\n\n');
+}
+
+/** Says how much of the current accounts' credits are overdraft limits, if any are. */
+function limitsText(codes: readonly CodeBalance[], amount: FormatAmount): string[] {
+  const [current, lender] = [BorrowerCode.current, OverdraftCode.overdraftLimit].map((code) =>
+    codes.find((one) => one.code === code),
+  );
+  if (!current || !lender || lender.debitsPosted === lender.creditsPosted) return [];
+  const own = ownBalanceText(current, lender, amount);
+  return [
+    `the credits of code ${current.code} include the limits that code ${lender.code} lends\nthe customers' own balance is ${own}`,
+  ];
 }
 
 type FormatAmount = (minor: bigint) => string;

@@ -9,11 +9,12 @@ import {
   TransferFlag,
 } from '../../client/index.ts';
 import { NS_PER_MS } from '../../proto/time.ts';
+import { lendersOf } from '../../tools/statements/limits.ts';
 import { interruptible } from '../../tools/terminal/interrupt.ts';
 import { noteLine } from '../../tools/terminal/note.ts';
 import { printing, printLine } from '../../tools/terminal/output.ts';
 import { formatId, parseWhole } from '../../tools/terminal/parse.ts';
-import { amountText, pendingTexts, toJson } from '../../tools/terminal/show.ts';
+import { amountText, balanceText, pendingTexts, toJson } from '../../tools/terminal/show.ts';
 import { parseTimestamp, timeText } from '../../tools/terminal/time.ts';
 import { type ConnectionFlags, withClient, withConnection } from '../cluster/connect.ts';
 import { asList } from '../options/list.ts';
@@ -85,7 +86,7 @@ async function follow(
 ): Promise<void> {
   const { unit, signal } = options;
   for await (const event of client.watch(options)) {
-    await printer.print(unit, event, signal);
+    await printer.print(client, unit, event, signal);
     if (signal.aborted) return;
   }
 }
@@ -107,10 +108,18 @@ class Printer {
     return this.#done.signal;
   }
 
-  async print(unit: number, event: Event, signal: AbortSignal): Promise<void> {
+  async print(
+    client: EvenkeelClient,
+    unit: number,
+    event: Event,
+    signal: AbortSignal,
+  ): Promise<void> {
     if (this.#left === 0) return;
     this.#left -= 1;
-    await printLine(this.#json ? jsonOf(unit, event) : textOf(unit, event, this.#ledgers), signal);
+    const line = this.#json
+      ? jsonOf(unit, event)
+      : textOf(unit, event, this.#ledgers, await lendersIn(client, event));
+    await printLine(line, signal);
     if (this.#left === 0) this.#done.abort();
   }
 }
@@ -119,7 +128,26 @@ function jsonOf(unit: number, { cursor, ...event }: Event): string {
   return toJson({ unit, ...event, cursor: Buffer.from(cursor).toString('base64'), unitId: unit });
 }
 
-export function textOf(unit: number, event: Event, ledgers: readonly Ledger[]): string {
+/** Reads the overdraft limits, at the event's time, of the accounts whose balances it has. */
+function lendersIn(client: EvenkeelClient, event: Event): Promise<Map<bigint, Balances>> {
+  if (event.kind === 'note_erased' || event.kind === 'account_created')
+    return Promise.resolve(new Map());
+  const { debitAccountId, creditAccountId, ledger } =
+    event.kind === 'expired' ? event.pendingTransfer : event.transfer;
+  const ids = [event.debitAccount && debitAccountId, event.creditAccount && creditAccountId];
+  return lendersOf(
+    client,
+    ids.flatMap((id) => (id ? { id, ledger } : [])),
+    event.timestamp,
+  );
+}
+
+export function textOf(
+  unit: number,
+  event: Event,
+  ledgers: readonly Ledger[],
+  lenders: ReadonlyMap<bigint, Balances> = new Map(),
+): string {
   const head = `${timeText(event.timestamp)}  unit ${unit}  ${event.kind}`;
   if (event.kind === 'note_erased') return `${head}  ${formatId(event.transferId)}`;
   if (event.kind === 'account_created') {
@@ -133,10 +161,10 @@ export function textOf(unit: number, event: Event, ledgers: readonly Ledger[]): 
     ...(event.pendingTransfer === null ? [] : [`of ${formatId(event.pendingTransfer.id)}`]),
   ];
   const side = event.side === 'both' ? '' : `  ${event.side} side`;
-  const balance = (of: Balances) =>
-    [amount(of.creditsPosted - of.debitsPosted), ...pendingTexts(of, amount)].join(', ');
+  const balance = (id: bigint, of: Balances) =>
+    [balanceText(of, lenders.get(id), amount), ...pendingTexts(of, amount)].join(', ');
   const account = (id: bigint, balances: Balances | null) =>
-    `${formatId(id)}${balances === null ? '' : ` (${balance(balances)})`}`;
+    `${formatId(id)}${balances === null ? '' : ` (${balance(id, balances)})`}`;
   return [
     `${head}  ${ids.join(' ')}  ${amount(transfer.amount)}`,
     `  ${account(transfer.debitAccountId, event.debitAccount)}`,

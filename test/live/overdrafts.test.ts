@@ -36,10 +36,9 @@ it('gives a limit by the command, and stops a runner of release 0.4.0 from then 
   );
   expect(await run('account overdraft 7 2,000.00')).toMatch(/^0 .*exists/);
   await run(`transfer ${account} ${ownAccountId(7001, 1010)} 1000 --ledger old`);
-  expect(await run('account overdraft 7 0')).toMatch(/^1 .*limit: 1000\.00 EUR are used/);
-  expect(await run('day close 2024-01-31', released)).toMatch(/^1 .*version 3.*upgrade/s);
+  expect(await run('day close 2024-01-31', released)).toMatch(/^1 .*version 4.*upgrade/s);
   expect(await run('day close 2024-01-31 --cut-only')).toMatch(/^0 /);
-  expect(await run('day run', released)).toMatch(/^1 .*version 3.*upgrade/s);
+  expect(await run('day run', released)).toMatch(/^1 .*version 4.*upgrade/s);
   expect(await run('day run')).toMatch(/^0 .*1\.00 EUR of interest on 1 loan, 1 charge/);
   expect(await run('day check')).toMatch(/^0 /);
   expect(JSON.parse((await run('account overdraft 7 --json')).slice(2))).toMatchObject({

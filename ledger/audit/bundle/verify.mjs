@@ -776,6 +776,14 @@ class Accounts {
 const accountText = (state) =>
   `account ${shown(idOf(state))} in ledger ${u32(state, STATE.ledger)}`;
 
+/** For a bank's current account, says where to find the overdraft limit that its credits include. */
+function limitRemark(id) {
+  const isCurrent = [0xba4b_07dan, 0xba4c_07dan].includes(BigInt.asUintN(32, id));
+  return isCurrent
+    ? `; the credits include any overdraft limit, which account ${shown(limitAccountId(id))} lends`
+    : '';
+}
+
 function balancesOf(state) {
   const [held, debits, heldCredits, credits] = [32, 48, 64, 80].map((at) => big(state, at, 4));
   const pending = held + heldCredits === 0n ? '' : ` (pending: ${held} and ${heldCredits})`;
@@ -1809,7 +1817,7 @@ async function checkUnit(log, { kind, ledger, account }, range) {
     const then = timeText(sealTo.timestamp);
     if (kind === 'balance')
       return [
-        `${accountText(states[0])} at ${then}: ${balancesOf(states[0])}; ${numberText(log, first)}`,
+        `${accountText(states[0])} at ${then}: ${balancesOf(states[0])}; ${numberText(log, first)}${limitRemark(idOf(states[0]))}`,
       ];
   }
   if (account === undefined) mustLiveIn(range.unit, states, range.slots);
@@ -1831,7 +1839,7 @@ async function checkUnit(log, { kind, ledger, account }, range) {
   }
   if (kind === 'account')
     return [
-      `${found}; ${accountText(states[0])}: ${balancesOf(states[0])}; ${numberText(log, first)}`,
+      `${found}; ${accountText(states[0])}: ${balancesOf(states[0])}; ${numberText(log, first)}${limitRemark(idOf(states[0]))}`,
     ];
   return [`${found}; debits are credits`, replay.content];
 }
@@ -3054,6 +3062,8 @@ const noSums = () => ({
   debitsPending: 0n,
   creditsPending: 0n,
   lateAccruals: 0n,
+  // The overdraft limit among the closing credits. For the account that lends it, its negative.
+  limit: 0n,
 });
 
 /**
@@ -3125,12 +3135,28 @@ async function checkPeriod(claims, logs, info, options) {
   const [{ id, ledger, ...sums }] = (await sumsByAccount(logs, period)).values();
   const posted = `debits ${sums.debitsBefore + sums.debits}, credits ${sums.creditsBefore + sums.credits}`;
   return [
-    `account ${shown(id)} in ledger ${ledger} at ${endText}: ${posted} (pending: ${sums.debitsPending} and ${sums.creditsPending})`,
+    `account ${shown(id)} in ledger ${ledger} at ${endText}: ${posted} (pending: ${sums.debitsPending} and ${sums.creditsPending})${limitRemark(id)}`,
     period,
   ];
 }
 
 // --- working papers ---
+
+/** Returns the id of the account that lends the account `id` its overdraft limit, as a credit. */
+const limitAccountId = (id) =>
+  ((id >> 64n) << 64n) |
+  ((BigInt.asUintN(64, id * 0x9e37_79b9_7f4a_7c15n) >> 32n) << 32n) |
+  0xba4d_0001n;
+
+/** Sets the `limit` of each account that has an overdraft limit, and of the account that lends it. */
+function findLimits(all) {
+  const byId = new Map(Array.from(all, (sums) => [sums.id, sums]));
+  for (const sums of byId.values()) {
+    const lender = byId.get(limitAccountId(sums.id));
+    if (lender?.ledger !== sums.ledger || lender === sums) continue;
+    [sums.limit, lender.limit] = [closingOf(lender), -closingOf(lender)];
+  }
+}
 
 /** Adds up sums by ledger and code. Returns them in that order, with money between units last. */
 function sumsByCode(all) {
@@ -3236,6 +3262,7 @@ class WorkingPapers {
     if (!hasRecords(scope)) return yield ['trial-balance', this.#trialBalance(sealedByCode(logs))];
     await this.#readNames();
     const accounts = await sumsByAccount(logs, period);
+    findLimits(accounts.values());
     if (scope.kind !== 'account')
       yield ['trial-balance', this.#trialBalance(sumsByCode(accounts.values()))];
     yield ['accounts', this.#accounts(accounts.values())];
@@ -3269,6 +3296,7 @@ class WorkingPapers {
         ...this.#balanceCells(sums),
         accrued_after_cut_off: ifOfDay(this.#amount(ledger, lateAccruals)),
         closing_with_accruals: ifOfDay(this.#amount(ledger, closingOf(sums) + lateAccruals)),
+        ...this.#limitCells(sums),
       };
     }
   }
@@ -3282,6 +3310,7 @@ class WorkingPapers {
           ...this.#ledgerCells(ledger),
           code,
           ...this.#balanceCells(sums),
+          ...this.#limitCells(sums),
         };
     }
   }
@@ -3395,6 +3424,16 @@ class WorkingPapers {
       closing: this.#amount(ledger, closingOf(sums)),
       debits_pending: this.#amount(ledger, sums.debitsPending),
       credits_pending: this.#amount(ledger, sums.creditsPending),
+    };
+  }
+
+  /** The cells are empty unless the bundle has all accounts of the ledger, and so those that lend limits. */
+  #limitCells(sums) {
+    const isKnown = ['all', 'ledger'].includes(this.scope.kind);
+    const amount = (minorUnits) => (isKnown ? this.#amount(sums.ledger, minorUnits) : '');
+    return {
+      overdraft_limit: amount(sums.limit),
+      closing_without_limit: amount(closingOf(sums) + sums.limit),
     };
   }
 

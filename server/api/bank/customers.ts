@@ -7,7 +7,6 @@ import {
   closeAccount,
   closeDeposit,
   creditAsOf,
-  parseDay,
   Deposit,
   depositStandingOf,
   type Ending,
@@ -16,6 +15,7 @@ import {
   openAccount,
   openDeposit,
   overdraftOf,
+  parseDay,
   parseName,
   parseRate,
   previewClose,
@@ -144,12 +144,21 @@ export const CUSTOMER_CALLS = {
   async creditAsOf(request, context) {
     const { id, accountId, amount, fromAccountId, transferId } = request;
     if (transferId !== '' && (id || accountId || amount || fromAccountId || request.note))
-      throw invalid('transfer_id: a booked transfer takes only value_day; leave the other fields out');
+      throw invalid(
+        'transfer_id: a booked transfer takes only value_day; leave the other fields out',
+      );
     const order =
       transferId !== ''
-        ? { transferId: numberIn('transfer_id', transferId), valueDay: dayIn('value_day', request.valueDay) }
+        ? {
+            transferId: numberIn('transfer_id', transferId),
+            valueDay: dayIn('value_day', request.valueDay),
+          }
         : {
-            ...{ id: numberIn('id', id), accountId: numberIn('account_id', accountId), ...noteOf(context) },
+            ...{
+              id: numberIn('id', id),
+              accountId: numberIn('account_id', accountId),
+              ...noteOf(context),
+            },
             amount: numberIn('amount', amount),
             valueDay: parseDay('value_day', request.valueDay),
             from: optionalNumberIn('from_account_id', fromAccountId),

@@ -12,7 +12,6 @@ import {
   type Day,
   type DepositRules,
   dayExceptions,
-  TransferCode,
   firstUnworkedDay,
   formatDay,
   formatRate,
@@ -25,6 +24,7 @@ import {
   type ReportSection,
   repriceLoans,
   type Terms,
+  TransferCode,
   WorkPace,
   workDays,
 } from '../../../bank/index.ts';
@@ -116,11 +116,14 @@ export const DAY_CALLS = {
       if (days.length === count) break;
     }
     const { open, unworked } = await progressOf(institution);
-    const { uncorrected } = days.length > 0 ? await dayExceptions(institution) : { uncorrected: [] };
+    const { uncorrected } =
+      days.length > 0 ? await dayExceptions(institution) : { uncorrected: [] };
     return {
       status: statusOfWrite({ isNew: days.length > 0 }),
       days,
-      uncorrectedTransferIds: uncorrected.slice(0, UNCORRECTED_MAX).map((one) => `${one.transferId}`),
+      uncorrectedTransferIds: uncorrected
+        .slice(0, UNCORRECTED_MAX)
+        .map((one) => `${one.transferId}`),
       unworkedDays: Math.max(0, open - unworked),
     };
   },

@@ -60,7 +60,11 @@ export const SERVICING_CALLS = {
   async refundFee(request, context) {
     const refund = reliefIn(request, context);
     const receipt = await refundFee(await loanIn(request, context), refund).catch(ofRequest);
-    return { ...receiptMessage(receipt), amount: `${receipt.amount}`, interest: `${receipt.interest}` };
+    return {
+      ...receiptMessage(receipt),
+      amount: `${receipt.amount}`,
+      interest: `${receipt.interest}`,
+    };
   },
 
   async cancelLoan(request, context) {

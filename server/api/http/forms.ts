@@ -89,7 +89,9 @@ const OPTIONAL = [
   'PreviewCloseDepositRequest.penalty',
   'GetStatementRequest.account_id',
   'SetOverdraftRequest.id',
-  ...['id', 'account_id', 'amount', 'from_account_id', 'transfer_id'].map((name) => `CreditAsOfRequest.${name}`),
+  ...['id', 'account_id', 'amount', 'from_account_id', 'transfer_id'].map(
+    (name) => `CreditAsOfRequest.${name}`,
+  ),
   'OpenLoanRequest.limit',
   'PreviewChangeRequest.amount',
   'WaiveRequest.amount',

@@ -10,7 +10,10 @@ import { BACKLOG_READ_MS } from './limits.ts';
 
 const LIST = Bank.method.listInstitutions;
 
-type DaysBehind = Pick<InstitutionInfo, 'ledger' | 'overdueDays' | 'unworkedDays' | 'refusedBookings'>;
+type DaysBehind = Pick<
+  InstitutionInfo,
+  'ledger' | 'overdueDays' | 'unworkedDays' | 'refusedBookings'
+>;
 
 export interface BacklogReport {
   readonly institutions: readonly DaysBehind[];

@@ -61,7 +61,7 @@ const FIGURES: MetricSources = {
   logFlushes: 77,
   erasuresPending: 2,
   backlog: {
-    institutions: [{ ledger: 978, overdueDays: 3, unworkedDays: 1 }],
+    institutions: [{ ledger: 978, overdueDays: 3, unworkedDays: 1, refusedBookings: 2 }],
     unreadableLedgers: [840],
   },
   audit: [
@@ -117,6 +117,7 @@ it('a scrape reports the server itself', async () => {
     'evenkeel_erasures_pending 2',
     'evenkeel_days_overdue{ledger="978"} 3',
     'evenkeel_days_unworked{ledger="978"} 1',
+    'evenkeel_bookings_refused{ledger="978"} 2',
     'evenkeel_institution_unreadable{ledger="840"} 1',
     'evenkeel_horizon_timestamp_seconds 0',
     'evenkeel_archive_deleting_units 0',

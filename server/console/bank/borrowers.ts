@@ -5,11 +5,11 @@ import {
   type GetCustomerResponse,
   type LoanInfo,
 } from '../../../proto/evenkeel/v1/bank_pb.ts';
-import { type Account, Ledger } from '../../../proto/evenkeel/v1/ledger_pb.ts';
+import { Ledger } from '../../../proto/evenkeel/v1/ledger_pb.ts';
 import { borrowerLink, borrowerOf, loanLink } from '../books/borrower-ids.ts';
+import { balanceText, type ListedAccount, withLenders } from '../books/lists.ts';
 import { AccountNames } from '../books/names.ts';
 import { pagedTable } from '../books/paged-table.ts';
-import { postedOf } from '../books/records.ts';
 import { callBank, findCustomer, readsAllCodes } from '../cluster/bank.ts';
 import { html, type Markup } from '../parts/html.ts';
 import type { Session } from '../parts/session.ts';
@@ -37,12 +37,12 @@ export interface BorrowerProps {
  * Renders the search form and the list of an institution's customers. The list queries accounts, so
  * only a viewer who may read the whole ledger gets it.
  */
-export function borrowersSection({ session, info: { ledger }, money }: InstitutionContext): Markup {
+export function borrowersSection({ session, info: { ledger } }: InstitutionContext): Markup {
   const { consoles, format, viewer } = session;
-  const columns: Column<Account>[] = [
+  const columns: Column<ListedAccount>[] = [
     { name: 'Customer', cell: (account) => borrowerLink(ledger, borrowerOf(account)!) },
     { name: 'Since', cell: ({ timestamp }) => timeLabel(format, timestamp) },
-    { name: 'Current account', isNumber: true, cell: (account) => money(postedOf(account)) },
+    { name: 'Current account', isNumber: true, cell: (account) => balanceText(session, account) },
   ];
   return section(
     'Customers',
@@ -71,7 +71,11 @@ export function borrowersSection({ session, info: { ledger }, money }: Instituti
           );
           return {
             ...response,
-            rows: response.accounts.filter((account) => borrowerOf(account) !== null),
+            rows: await withLenders(
+              session,
+              response.accounts.filter((account) => borrowerOf(account) !== null),
+              signal,
+            ),
           };
         },
       }),

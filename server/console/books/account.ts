@@ -25,6 +25,7 @@ import {
   booksHidden,
   flagsText,
   horizonIn,
+  ownOf,
   pendingOf,
   postedOf,
   scopeNote,
@@ -199,7 +200,7 @@ function balanceTiles(
   lent: Account | Balances | undefined,
   sign: bigint,
 ): Markup {
-  const limit = lent === undefined ? 0n : -postedOf(lent);
+  const { balance, limit } = ownOf(sums, lent);
   const money = (minor: bigint) => format.money(minor, ledgers.of(ledger));
   const pending = (minor: bigint) => `pending: ${money(minor)}`;
   const side = (name: string, posted: Uint8Array, held: Uint8Array) => ({
@@ -223,7 +224,7 @@ function balanceTiles(
   return tiles([
     {
       name: sign < 0n ? 'Debit balance' : 'Balance',
-      value: money(sign * (postedOf(sums) - limit)),
+      value: money(sign * balance),
       about: pending(sign * pendingOf(sums)),
     },
     ...(flags & AccountFlag.DEBITS_MUST_NOT_EXCEED_CREDITS ? [available] : []),

@@ -7,7 +7,13 @@ import { table } from '../parts/table.ts';
 import { goTo, heading, problem, section } from '../parts/widgets.ts';
 import { decodeU128, idText, parseNumber, u128Bytes } from '../text/u128.ts';
 import { readConsistently } from './consistent-read.ts';
-import { accountColumns, accountPages, transferColumns, transferPages } from './lists.ts';
+import {
+  accountColumns,
+  accountPages,
+  transferColumns,
+  transferPages,
+  withLenders,
+} from './lists.ts';
 import { accountsNamed, couldBeName, idOrNull } from './names.ts';
 import { tryWithNotes } from './notes.ts';
 import { archivedHint, booksHidden, horizonIn, scopeNote } from './records.ts';
@@ -122,7 +128,7 @@ export function Matches({ session, text, none, withTransfers, at = '' }: Matches
     }
     const archived =
       horizon !== null && archivedHint(session.format, horizon, 'This id is from before then.');
-    return { accounts, transfers, archived };
+    return { accounts: await withLenders(session, accounts, signal), transfers, archived };
   });
   return showLoaded(loaded, ({ accounts, transfers, archived }) => [
     accounts.length + transfers.length === 0 &&

@@ -8,17 +8,18 @@ import {
   type QueryTransfersRequestSchema,
   type Transfer,
 } from '../../../proto/evenkeel/v1/ledger_pb.ts';
+import { limitAccountId } from '../../../proto/statement.ts';
 import { html, type Markup } from '../parts/html.ts';
 import { useLoaded } from '../parts/loaded.ts';
 import type { Session } from '../parts/session.ts';
 import type { Column } from '../parts/table.ts';
 import { idLink, timeLabel } from '../parts/widgets.ts';
-import { decodeU128 } from '../text/u128.ts';
+import { decodeU128, u128Bytes } from '../text/u128.ts';
 import { namedCode } from './codes.ts';
 import { counterpartyLink, type NamesById, readNames } from './counterparties.ts';
 import { noteColumn, tryWithNotes } from './notes.ts';
 import { type PagedRead, pagedTable } from './paged-table.ts';
-import { outcomeOf, postedOf } from './records.ts';
+import { outcomeOf, ownOf } from './records.ts';
 import type { PaymentFilters } from './search.ts';
 
 /** The filters that account queries and transfer queries have in common. */
@@ -31,10 +32,41 @@ export type QueryFilters = Pick<
 // grow with the data. If few rows match, a unit stops after READ_SCAN_ACCOUNTS_MAX accounts or
 // READ_SCAN_ROWS_MAX transfers, and the next call continues from there.
 
+/** An account in a list, with the account that lends it an overdraft limit, if there is one. */
+export type ListedAccount = Account & { readonly lender?: Account | undefined };
+
+export async function withLenders(
+  { consoles }: Session,
+  accounts: readonly Account[],
+  signal: AbortSignal,
+): Promise<ListedAccount[]> {
+  const ids = accounts.map(({ id }) => limitAccountId(decodeU128(id)));
+  const found =
+    ids.length === 0
+      ? []
+      : (await consoles.call(Ledger.method.lookupAccounts, { ids: ids.map(u128Bytes) }, signal))
+          .accounts;
+  return accounts.map((account, i) => ({
+    ...account,
+    lender: found.find(({ id, ledger }) => decodeU128(id) === ids[i] && ledger === account.ledger),
+  }));
+}
+
+/** Formats the customer's own balance, with any overdraft limit beside it. */
+export function balanceText(
+  { format, ledgers }: Session,
+  account: ListedAccount,
+  sign = 1n,
+): string {
+  const { balance, limit } = ownOf(account, account.lender);
+  const money = (minor: bigint) => format.money(minor, ledgers.of(account.ledger));
+  return `${money(sign * balance)}${limit > 0n ? ` (overdraft limit ${money(limit)})` : ''}`;
+}
+
 export function accountPages(
   session: Session,
   conditions: QueryFilters,
-  more: Pick<PagedRead<Account>, 'none' | 'finish'>,
+  more: Pick<PagedRead<ListedAccount>, 'none' | 'finish'>,
 ): Markup {
   const { consoles, ledgers, format } = session;
   const signs = new Map<string, bigint>();
@@ -49,7 +81,7 @@ export function accountPages(
       await ledgers.ensureLoaded(response.accounts, signal);
       for (const one of response.accounts)
         signs.set(`${one.ledger} ${one.code}`, await session.charts.signOf(one, signal));
-      return { ...response, rows: response.accounts };
+      return { ...response, rows: await withLenders(session, response.accounts, signal) };
     },
   });
 }
@@ -96,8 +128,8 @@ export function transferPages(
 export function accountColumns(
   session: Session,
   signs?: ReadonlyMap<string, bigint>,
-): Column<Account>[] {
-  const { format, ledgers } = session;
+): Column<ListedAccount>[] {
+  const { format } = session;
   return [
     { name: 'Account', cell: ({ id }) => idLink('account', decodeU128(id)) },
     { name: 'Opened', cell: ({ timestamp }) => timeLabel(format, timestamp) },
@@ -106,11 +138,7 @@ export function accountColumns(
     {
       name: 'Balance',
       isNumber: true,
-      cell: (row) =>
-        format.money(
-          (signs?.get(`${row.ledger} ${row.code}`) ?? 1n) * postedOf(row),
-          ledgers.of(row.ledger),
-        ),
+      cell: (row) => balanceText(session, row, signs?.get(`${row.ledger} ${row.code}`)),
     },
   ];
 }

@@ -7,6 +7,7 @@ import {
   type Transfer,
   TransferFlag,
 } from '../../../proto/evenkeel/v1/ledger_pb.ts';
+import { ownBalanceOf } from '../../../proto/statement.ts';
 import { ApiError } from '../cluster/console-client.ts';
 import { html, type Markup } from '../parts/html.ts';
 import { roleNotice, type Session } from '../parts/session.ts';
@@ -76,6 +77,16 @@ export function isPosting({ flags }: Transfer): boolean {
 /** Returns the posted balance: credits less debits, as the command line shows it. */
 export function postedOf(sums: Sums): bigint {
   return decodeU128(sums.creditsPosted) - decodeU128(sums.debitsPosted);
+}
+
+/** Returns the customer's own balance and the overdraft limit. `lent` is the account that lends it. */
+export function ownOf(sums: Sums, lent: Sums | undefined): { balance: bigint; limit: bigint } {
+  const decoded = ({ debitsPosted, creditsPosted, creditsPending }: Sums) => ({
+    debitsPosted: decodeU128(debitsPosted),
+    creditsPosted: decodeU128(creditsPosted),
+    creditsPending: decodeU128(creditsPending),
+  });
+  return ownBalanceOf(decoded(sums), lent && decoded(lent));
 }
 
 export function pendingOf(sums: Sums): bigint {

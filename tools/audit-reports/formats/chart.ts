@@ -1,9 +1,10 @@
 import type { Ledger } from '../../../client/index.ts';
 import { toBigInt } from '../../../ledger/u128.ts';
 import { currencyCodeOf } from '../../../proto/currency.ts';
+import { isLimitId, limitAccountId } from '../../../proto/statement.ts';
 import { formatId } from '../../terminal/parse.ts';
 import { AccountCodes } from '../bundle/account-codes.ts';
-import type { BundleAccount } from '../bundle/accounts.ts';
+import { accountsOf, type BundleAccount } from '../bundle/accounts.ts';
 import type { Bundle } from '../bundle/bundle.ts';
 
 /** Matches the characters that hledger does not accept in an unquoted name. */
@@ -13,19 +14,26 @@ const LETTERS = /^\p{L}+$/u;
 
 /**
  * Names the accounts and commodities of an audit bundle in an hledger journal. An account is
- * LEDGER:CODE:ID, whichever unit holds it.
+ * LEDGER:CODE:ID, whichever unit holds it. The account that lends an overdraft limit is a subaccount
+ * of the one that has it, so that the total of both is the customer's own balance.
  */
 export class JournalChart {
   readonly #codes: AccountCodes;
   readonly #ledgers: ReadonlyMap<number, string>;
   readonly #currencies: ReadonlyMap<number, string | null>;
   readonly #restName: string;
+  /** The account that has each overdraft limit, by the id of the account that lends it. */
+  readonly #borrowers = new Map<bigint, BundleAccount | null>();
 
   constructor(bundle: Bundle) {
     this.#codes = new AccountCodes(bundle);
     this.#ledgers = ledgerNames([...bundle.ledgers.values()]);
     this.#currencies = new Map([...bundle.ledgers].map(([at, one]) => [at, currencyCodeOf(one)]));
     this.#restName = bundle.isWhole ? 'clearing' : 'others';
+    for (const { id } of accountsOf(bundle)) if (isLimitId(id)) this.#borrowers.set(id, null);
+    for (const account of this.#borrowers.size === 0 ? [] : accountsOf(bundle))
+      if (this.#borrowers.has(limitAccountId(account.id)))
+        this.#borrowers.set(limitAccountId(account.id), account);
   }
 
   commodity(ledger: number): string {
@@ -55,6 +63,8 @@ export class JournalChart {
   }
 
   #account(ledger: number, code: number, id: bigint): string {
+    const borrower = this.#borrowers.get(id);
+    if (borrower?.ledger === ledger) return `${this.of(borrower)}:overdraft-limit`;
     return `${this.#ledgers.get(ledger)!}:${code}:${formatId(id)}`;
   }
 }

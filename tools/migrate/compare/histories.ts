@@ -4,9 +4,12 @@ import {
   type AccountTransfers,
   type AccountTransfersQuery,
   type EvenkeelClient,
+  limitAccountId,
+  ownBalanceOf,
   spreadAccountId,
   TransferFlag,
 } from '../../../client/index.ts';
+import { lendersOf } from '../../statements/limits.ts';
 import { type DayEnds, dayOfNumber } from './days.ts';
 
 /** A transfer that changed an account's posted balance. */
@@ -78,12 +81,18 @@ export async function readHistories(
     firstPagesOf(client, ids, lastBefore),
     firstPagesOf(client, ids, since),
   ]);
+  // An overdraft limit is booked as a credit, but is no part of the customer's balance.
+  const lenders = await lendersOf(
+    client,
+    [...openings.values()].map(({ account }) => account),
+    before,
+  );
   const histories: PostedHistory[] = [];
   for (const id of ids) {
     let opening = 0n;
     for await (const [last] of pagesOf(client, id, lastBefore, openings.get(id))) {
       if (last === undefined) continue;
-      opening = last.balances!.creditsPosted - last.balances!.debitsPosted;
+      opening = ownBalanceOf(last.balances!, lenders.get(id)).balance;
       break;
     }
     histories.push({
@@ -92,6 +101,9 @@ export async function readHistories(
         for await (const transfers of pagesOf(client, id, since, firstPages.get(id))) {
           yield transfers
             .filter(({ flags, amount }) => (flags & UNPOSTED) === 0 && amount > 0n)
+            .filter(
+              (one) => ![one.debitAccountId, one.creditAccountId].includes(limitAccountId(id)),
+            )
             .map((transfer) => movementOf(id, transfer, convention));
         }
       },

@@ -1,0 +1,353 @@
+import { describe, expect, it } from 'vitest';
+import {
+  balanceSheet,
+  closeAccount,
+  dayExceptions,
+  draw,
+  Institution,
+  loanBook,
+  openInstalmentLoan,
+  openInstitution,
+  openLoan,
+  parseCharter,
+  profitAndLoss,
+  readSchedule,
+  readStatement,
+  recoverOverdraft,
+  repriceLoans,
+  setLimit,
+  standingOf,
+  workDays,
+  writeOff,
+  writeOffOverdraft,
+} from '../bank/index.ts';
+import { block, blockAmount, id, liftOf } from '../client/index.ts';
+import { message, startOverdraftBanks } from './bank-overdrafts-setup.ts';
+import { FIRST, refusal, TERMS } from './bank-setup.ts';
+
+const { root, clientOf, client, cards, clerk, bankOf } = await startOverdraftBanks();
+const INSTALMENTS = {
+  number: 1,
+  product: 1,
+  principal: 1_000_00n,
+  count: 1,
+  step: 'days',
+} as const;
+
+type Bank = Awaited<ReturnType<typeof bankOf>>;
+
+/** Gives the balance sheet's amount for each code. */
+async function amountsOf({ institution }: Bank, ...codes: number[]): Promise<bigint[]> {
+  const { assets, liabilities, memo } = await balanceSheet(institution);
+  const lines = [...assets.lines, ...liabilities.lines, ...memo.lines];
+  return codes.map((code) => lines.find((line) => line.code === code)?.amount ?? 0n);
+}
+
+async function freeze({ ledger }: Bank, accountId: bigint) {
+  const order = block({ id: id(), accountId, ledger, sides: 'debits', reason: 'Court' });
+  expect((await client.transfer(order)).status).toBe('created');
+  return () => client.transfer(liftOf(order, { id: id() }));
+}
+
+describe('a limit that is cut', () => {
+  it('keeps the next salary, and the debt bears interest without a limit', async () => {
+    const bank = await bankOf();
+    const one = await bank.customer(0n, 2_000_00n);
+    await one.spend(1_000_00n);
+    expect(await one.set(0n)).toMatchObject({ limit: 0n, balance: -1_000_00n, due: 1_000_00n });
+    await bank.liveThrough(29);
+    expect(await one.standing()).toMatchObject({ daysPastDue: 3, interest: 3_00n });
+    await one.payIn(1_800_00n);
+    expect([await one.spend(800_01n), await one.spend(700_00n)]).toEqual([
+      'exceeds_credits',
+      'created',
+    ]);
+    await bank.liveThrough(31);
+    expect(await one.standing()).toMatchObject({ balance: 97_00n, daysPastDue: 0, due: 0n });
+  });
+
+  it('under a block of debits holds from the moment at which that is lifted', async () => {
+    const bank = await bankOf([TERMS], 20);
+    await root.reserveLedger({ ledger: bank.ledger });
+    const one = await bank.customer(0n, 2_000_00n);
+    await one.spend(500_00n);
+    const lift = await freeze(bank, one.accountId);
+    const cut = (limit: bigint) =>
+      clerk.bank.setOverdraft({ ledger: bank.ledger, customer: one.party, limit });
+    for (const limit of [600_00n, 2_000_00n, 600_00n, 300_00n])
+      expect(await cut(limit)).toMatchObject({
+        status: 'created',
+        limit: `${limit}`,
+        balance: '-50000',
+      });
+    await bank.liveThrough(22);
+    expect(await one.standing()).toMatchObject({ limit: 300_00n, due: 200_00n, daysPastDue: 3 });
+    const asked = { accountId: one.accountId, from: FIRST, limit: 10 };
+    expect(await readStatement(bank.institution, asked)).toMatchObject({
+      closing: -500_00n,
+      overdraftLimit: 300_00n,
+    });
+    await lift();
+    await one.payIn(250_00n);
+    expect([await one.spend(50_01n), await one.spend(10_00n)]).toEqual([
+      'exceeds_credits',
+      'created',
+    ]);
+    await bank.liveThrough(23);
+    expect(await Array.fromAsync(client.statement(one.accountId, { blocks: true }))).toEqual([]);
+    expect(await one.standing()).toMatchObject({ limit: 300_00n, balance: -260_00n });
+    expect([await one.spend(40_01n), await one.spend(40_00n)]).toEqual([
+      'exceeds_credits',
+      'created',
+    ]);
+  });
+
+  it("gives a lender no way to lift a court's block, and a writer none to set one", async () => {
+    const bank = await bankOf();
+    const { accountId } = await bank.customer(100_00n, 0n);
+    const [lender, granted] = [
+      await clientOf('lender', ['reader', 'writer', 'lender']),
+      bank.institution.own('granted'),
+    ];
+    const order = block({
+      id: id(),
+      accountId,
+      ledger: bank.ledger,
+      sides: 'debits',
+      reason: 'Court',
+    });
+    await client.transfer(order);
+    const garnished = blockAmount({
+      id: id(),
+      accountId,
+      ledger: bank.ledger,
+      amount: 1n,
+      reason: 'Court',
+    });
+    await client.transfer(garnished);
+    const lift = (of: typeof order) =>
+      lender.transfer({ ...liftOf(of, { id: id() }), creditAccountId: granted });
+    expect(await refusal(lift(order))).toBe('permission_denied');
+    expect((await lift(garnished)).ok).toBe(false);
+    expect(
+      await refusal(cards.transfer({ ...garnished, id: id(), creditAccountId: granted })),
+    ).toBe('permission_denied');
+  });
+
+  it('is as far past due as that of a credit line', async () => {
+    const bank = await bankOf([TERMS], 10);
+    const [one, line] = [await bank.customer(0n, 5_000_00n), await bank.lend(1_000_00n, 1, 1)];
+    await one.spend(1_000_00n);
+    await bank.liveThrough(12);
+    await Promise.all([one.set(600_00n), setLimit(line, { id: id(), limit: 600_00n })]);
+    await bank.liveThrough(17);
+    const arrears = { daysPastDue: 5, due: 400_00n };
+    expect([await one.standing(), await standingOf(line)]).toMatchObject([arrears, arrears]);
+    expect((await loanBook(bank.institution)).bands[1]).toMatchObject({
+      loans: 2,
+      principal: 2_000_00n,
+      due: 800_00n,
+    });
+  });
+});
+
+describe('an account beyond its limit', () => {
+  it('bars new credit, but not a limit that agrees to it', async () => {
+    const bank = await bankOf([TERMS]);
+    const one = await bank.customer(0n, 1_000_00n);
+    await bank.overdraw(one.accountId, 1_500_00n);
+    const { loan } = await openLoan(bank.institution, {
+      party: one.party,
+      product: 1,
+      margin: 0,
+      dueDate: 9,
+      limit: 9n,
+    });
+    await bank.liveThrough(28);
+    expect(await message(draw(loan, { id: id(), amount: 1n }))).toMatch(
+      /overdraft .* is 2 days past due/,
+    );
+    await one.set(1_500_00n);
+    await draw(loan, { id: id(), amount: 1n });
+    await writeOff(loan, { id: id() });
+    expect(await message(one.set(1_500_01n))).toMatch(
+      /^customer: loan 0 .* written off, so the limit/,
+    );
+    expect(await one.set(1n)).toMatchObject({ limit: 1n });
+  });
+
+  it('earns no income on non-accrual until it is paid', async () => {
+    const bank = await bankOf([{ ...TERMS, nonAccrualDays: 2 }], 26);
+    const one = await bank.customer(0n, 500_00n);
+    await bank.overdraw(one.accountId, 1_000_00n);
+    const income = async () => (await profitAndLoss(bank.institution)).result;
+    await bank.liveThrough(31);
+    // Of 5 days in January, the first 2 have accrued.
+    expect(await one.standing()).toMatchObject({ balance: -1_005_00n, daysPastDue: 6 });
+    expect([await income(), ...(await amountsOf(bank, 1129, 1190))]).toEqual([2_00n, -3_00n, 0n]);
+    await one.payIn(504_00n);
+    await bank.liveThrough(33);
+    expect([await income(), ...(await amountsOf(bank, 1129))]).toEqual([4_00n, -1_00n]);
+    await one.payIn(600_00n);
+    await bank.liveThrough(35);
+    const { interest } = await closeAccount(bank.institution, { party: one.party });
+    await bank.liveThrough(37);
+    expect([await income(), ...(await amountsOf(bank, 1129, 1190))]).toEqual([
+      5_00n + interest,
+      0n,
+      0n,
+    ]);
+  });
+
+  it('is written off once, and recovered', async () => {
+    const bank = await bankOf([{ ...TERMS, nonAccrualDays: 2 }], 26);
+    const { institution, ledger } = bank;
+    const one = await bank.customer(0n, 500_00n);
+    const { party, accountId } = one;
+    expect(await refusal(writeOffOverdraft(institution, { party, id: id() }))).toBe('nothing_owed');
+    await bank.overdraw(accountId, 1_000_00n);
+    await bank.liveThrough(32);
+    const lift = await freeze(bank, accountId);
+    const order = { ledger, customer: party, id: id(), note: { text: 'Insolvent' } };
+    const orders = [order, order, { ...order, id: id() }].map((one) =>
+      clerk.bank.writeOffOverdraft(one),
+    );
+    const booked = (await Promise.all(orders)).filter(({ status }) => status === 'created');
+    expect(booked).toMatchObject([{ amount: '100701' }]);
+    expect(await one.standing()).toMatchObject({
+      balance: 0n,
+      limit: 0n,
+      interest: 0n,
+      claim: 1_007_01n,
+    });
+    await lift();
+    await bank.liveThrough(34);
+    // The interest in suspense was no income, and is no loss.
+    expect((await profitAndLoss(institution)).result).toBe(-1_000_00n);
+    expect(await amountsOf(bank, 1129, 1140, 1141, 9040)).toEqual([0n, 0n, 0n, 1_007_01n]);
+    expect((await loanBook(institution)).writtenOff).toEqual({ loans: 1, claims: 1_007_01n });
+    const { lines } = await readStatement(institution, { accountId, from: FIRST, limit: 10 });
+    expect(lines.at(-1)).toMatchObject({
+      description: 'Written off',
+      amount: 1_005_00n,
+      balance: 0n,
+    });
+
+    expect(await refusal(one.set(1n))).toBe('in_arrears');
+    expect(await message(closeAccount(institution, { party }))).toMatch(/claim of 1007\.01/);
+    const recovery = { party, id: id(), amount: 2_000_00n };
+    expect(await refusal(recoverOverdraft(institution, recovery))).toBe('insufficient_funds');
+    await one.payIn(1_100_00n);
+    expect(await recoverOverdraft(institution, recovery)).toMatchObject({
+      isNew: true,
+      amount: 1_007_01n,
+    });
+    expect(await recoverOverdraft(institution, recovery)).toMatchObject({
+      isNew: false,
+      amount: 1_007_01n,
+    });
+    expect(await one.set(1n)).toMatchObject({ balance: 92_99n, claim: 0n });
+    await bank.liveThrough(35);
+  });
+
+  it('without ever having had a limit bears the rate for unarranged overdrafts, also under a late runner', async () => {
+    const bank = await bankOf(
+      [TERMS, { ...TERMS, product: 2, rate: '72%', unarrangedOverdrafts: true }],
+      20,
+    );
+    const [one, other] = [await bank.customer(0n, 0n), await bank.customer(5n, 0n)];
+    await bank.liveThrough(21);
+    await bank.overdraw(one.accountId, 1_000_00n);
+    await bank.close(22);
+    await bank.overdraw(one.accountId, 1_000_00n);
+    await bank.close(23);
+    await Promise.all([bank.work(), bank.work()]);
+    expect(await one.standing()).toMatchObject({ product: 2, interest: 6_00n, daysPastDue: 2 });
+    await bank.liveThrough(31);
+    expect(await one.standing()).toMatchObject({ balance: -2_034_00n, daysPastDue: 10 });
+    expect(await other.standing()).toMatchObject({ product: null });
+  });
+});
+
+it('applies a backdated rate to an overdraft as to a credit line', async () => {
+  const bank = await bankOf([TERMS], 20);
+  const [one, line] = [await bank.customer(0n, 5_000_00n), await bank.lend(1_000_00n, 1, 1)];
+  await one.spend(1_000_00n);
+  await bank.liveThrough(26);
+  const terms = [{ ...TERMS, from: '2024-01-23', rate: '18%' }];
+  await openInstitution(client, parseCharter({ ...bank.file, terms }), { backdates: true });
+  expect(await repriceLoans(bank.institution)).toMatchObject({ loans: 2 });
+  await bank.liveThrough(27);
+  expect([(await one.standing()).balance, (await standingOf(line)).current]).toEqual([
+    -997_50n,
+    1_002_50n,
+  ]);
+});
+
+describe("an overdraft's interest makes no instalment late", () => {
+  it.each([
+    ['on its due day', 33],
+    ['ahead, before the interest is taken', 30],
+  ])('that is paid in %s', async (_, paidOn) => {
+    const bank = await bankOf([{ ...TERMS, lateFee: '15.00' }]);
+    const one = await bank.customer(0n, 1_000_00n);
+    const { loan } = await openInstalmentLoan(bank.institution, {
+      ...INSTALMENTS,
+      party: one.party,
+      every: 6,
+    });
+    await draw(loan, { id: id(), amount: 1_000_00n });
+    await one.spend(2_000_00n);
+    await bank.liveThrough(paidOn - 1);
+    await one.payIn(1_006_00n);
+    await bank.liveThrough(36);
+    expect(await readSchedule(loan)).toMatchObject({ payOff: 0n, lateCharges: 0n });
+    expect((await one.standing()).due).toBeGreaterThan(0n);
+  });
+
+  it('but money that the customer has spent since does', async () => {
+    const bank = await bankOf([{ ...TERMS, lateFee: '15.00' }]);
+    const one = await bank.customer(0n, 1_000_00n);
+    const { loan } = await openInstalmentLoan(bank.institution, {
+      ...INSTALMENTS,
+      party: one.party,
+      every: 6,
+    });
+    await draw(loan, { id: id(), amount: 1_000_00n });
+    await one.spend(2_000_00n);
+    await bank.liveThrough(31);
+    await one.payIn(1_010_00n);
+    await one.spend(1_00n);
+    await bank.liveThrough(36);
+    expect(await readSchedule(loan)).toMatchObject({ lateCharges: 15_00n });
+  });
+});
+
+it('lists what the work could not book until it is booked', async () => {
+  const bank = await bankOf([TERMS], 29);
+  const { institution, ledger } = bank;
+  const [one, line] = [await bank.customer(0n, 1_000_00n), await bank.lend(1_000_00n, 1, 1)];
+  await one.spend(1_000_00n);
+  const lifts = [
+    await freeze(bank, one.accountId),
+    await freeze(bank, line.account('interestDue')),
+  ];
+  const listed = async (day: number) => {
+    await bank.close(day);
+    const runners = [institution, await Institution.load(client, institution.ledger)];
+    await Promise.all(
+      runners.map((by) => Array.fromAsync(workDays(by, undefined, undefined, { resumes: true }))),
+    );
+    const { refusedBookings } = (await clerk.bank.getInstitution({ ledger })).institution!;
+    const { refused } = await dayExceptions(institution);
+    expect(refusedBookings).toBe(refused.length);
+    return refused.map((text) => /overdraft:|^borrower/.exec(text)![0]).sort();
+  };
+  expect(await listed(29)).toEqual([]);
+  for (const day of [30, 31, 32]) expect(await listed(day)).toEqual(['borrower', 'overdraft:']);
+  await lifts[1]!();
+  expect(await listed(33)).toEqual(['overdraft:']);
+  expect(await standingOf(line)).toMatchObject({ interest: 2_00n, chargedThrough: FIRST + 30 });
+  await lifts[0]!();
+  expect(await listed(34)).toEqual([]);
+});
