@@ -23,7 +23,7 @@ const LONG = [
   'sim/scenarios/{consistent-reads,copy-loss,log-damage,members,repair}.test.ts',
   'server/audit/{damage,export/dishonest-bank}.test.ts',
   'test/{backup,backup-access-log,backup-erasure,bank-lives,bank-neighbour,bank-overdrafts,bank-salvage,salvage}.test.ts',
-  'test/bank-{bad-overdrafts,value-dates,closing,instalments,late,overdrawn,servicing,strays,term-deposits,twins}.test.ts',
+  'test/bank-{bad-overdrafts,imports,round-trip,value-dates,closing,instalments,late,overdrawn,servicing,strays,term-deposits,twins}.test.ts',
 ];
 
 /**

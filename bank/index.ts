@@ -31,13 +31,6 @@ export type { NamedStrays } from './days/strays.ts';
 export { firstUnworkedDay, type WorkedDay, workDays } from './days/work.ts';
 export { type ClosingOptions, closeDeposit, previewClose } from './deposits/close.ts';
 export { Deposit } from './deposits/deposit.ts';
-export {
-  type DepositImportOptions,
-  type ImportedDeposit,
-  importDeposit,
-  importDeposits,
-  type RunningDeposit,
-} from './deposits/import.ts';
 export { type NewDeposit, openDeposit } from './deposits/open.ts';
 export { type DepositPlan, type DepositPlanRequest, planDeposit } from './deposits/plan.ts';
 export type { ClosingPreview, Ending, PostedInterest } from './deposits/quote.ts';
@@ -45,6 +38,17 @@ export {
   type DepositStanding,
   depositStandingOf,
 } from './deposits/standing.ts';
+export { type ImportedAccount, importAccounts, type RunningAccount } from './imports/accounts.ts';
+export type { ImportOptions } from './imports/batch.ts';
+export { type ImportedLine, importCreditLines, type RunningLine } from './imports/credit-lines.ts';
+export {
+  type DepositImportOptions,
+  type ImportedDeposit,
+  importDeposit,
+  importDeposits,
+  type RunningDeposit,
+} from './imports/deposits.ts';
+export type { AccountDetails } from './imports/details.ts';
 export type { LoanChange } from './instalments/changes.ts';
 export {
   IMPORT_BATCH,
@@ -60,6 +64,7 @@ export { type Charter, parseCharter } from './institution/charter.ts';
 export { Institution } from './institution/institution.ts';
 export type { FieldChange } from './institution/left-out.ts';
 export { openInstitution } from './institution/open.ts';
+export type { AccruedInterest } from './interest/accrued.ts';
 export type { DepositRules, PenaltyRule, Tier } from './interest/deposit-rules.ts';
 export type { Renewal } from './interest/deposit-term.ts';
 export { formatRate, parseRate } from './interest/rate.ts';
@@ -108,9 +113,11 @@ export {
   type OverdraftStanding,
   overdraftOf,
   setOverdraft,
-} from './overdrafts/set.ts';
+} from './overdraft-orders.ts';
 export { recoverOverdraft, writeOffOverdraft } from './overdrafts/write-off.ts';
 export { type Journal, type JournalLine, journal } from './reports/journal.ts';
+export type { Position } from './reports/position.ts';
+export { listPositions, type PositionPage, type PositionTotal } from './reports/positions.ts';
 export {
   type BalanceSheet,
   balanceSheet,

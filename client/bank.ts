@@ -23,7 +23,7 @@ const READ = /^(Get|List|Preview|Resolve)/;
  * because a retry may start from scratch.
  */
 const LONG =
-  /^(CloseDay|CloseYear|GetLoanBook|GetReport|ImportDeposits|ImportLoans|OpenInstitution|WorkDays)$/;
+  /^(CloseDay|CloseYear|GetLoanBook|GetReport|Import\w+s|ListPositions|OpenInstitution|WorkDays)$/;
 const LONG_MS_MAX = 3_600_000;
 
 /** Builds `client.bank`, with one function for each method of the Bank service. */
@@ -43,11 +43,11 @@ export function bankCalls(calls: ClientCalls): BankCalls {
 }
 
 /**
- * Whether a request, not yet validated, is a dry run. For an import the first loan decides, because
+ * Whether a request, not yet validated, is a dry run. For `importLoans` the first loan decides, because
  * the server refuses one whose loans disagree on `dryRun`.
  */
 function isDryRun(request?: { dryRun?: unknown; loans?: { dryRun?: unknown }[] }): boolean {
-  return (request?.loans?.[0] ?? request)?.dryRun === true;
+  return request?.dryRun === true || request?.loans?.[0]?.dryRun === true;
 }
 
 /**

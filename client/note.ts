@@ -9,6 +9,8 @@ import {
   storedPartyAccount,
 } from '../proto/note.ts';
 
+export { NOTE_CHARACTERS_MAX };
+
 /**
  * Remittance data, which says what a transfer was for. It is booked with the transfer and never
  * changes, but it can be erased. Its texts have at most 1,024 bytes of UTF-8 together, and no line

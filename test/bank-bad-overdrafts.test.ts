@@ -14,6 +14,7 @@ import {
   readSchedule,
   readStatement,
   recoverOverdraft,
+  repay,
   repriceLoans,
   setLimit,
   standingOf,
@@ -22,6 +23,7 @@ import {
   writeOffOverdraft,
 } from '../bank/index.ts';
 import { block, blockAmount, id, liftOf } from '../client/index.ts';
+import { Random } from '../ledger/testing/random.ts';
 import { message, startOverdraftBanks } from './bank-overdrafts-setup.ts';
 import { FIRST, refusal, TERMS } from './bank-setup.ts';
 
@@ -267,6 +269,43 @@ describe('an account beyond its limit', () => {
     expect(await one.standing()).toMatchObject({ balance: -2_034_00n, daysPastDue: 10 });
     expect(await other.standing()).toMatchObject({ product: null });
   });
+});
+
+it('costs what a credit line with the same use costs, and is as far past due', async () => {
+  const bank = await bankOf(
+    [{ ...TERMS, rate: '17.9%', repayment: ['principal', 'interest', 'fees'] }],
+    3,
+  );
+  const random = new Random(Number(process.env.EVENKEEL_SEED ?? 1));
+  const pairs = await Array.fromAsync(Array.from({ length: 12 }), async () => ({
+    one: await bank.customer(0n, 2_000_00n),
+    line: await bank.lend(1n, 1, 1, 2_000_00n),
+  }));
+  for (const { one } of pairs) await one.spend(1n);
+  for (let day = 3; day <= 30; day += 1) {
+    for (const { one, line } of pairs) {
+      const [roll, amount] = [random.below(12), BigInt(1 + random.below(900_00))];
+      const { balance, limit } = await one.standing();
+      if (roll < 4 && (await one.spend(amount)) === 'created')
+        await draw(line, { id: id(), amount });
+      if (roll === 4 && amount < -balance) {
+        await one.payIn(amount);
+        await repay(line, { id: id(), amount, paysIn: true });
+      }
+      if (roll === 5 && amount < limit)
+        await Promise.all([one.set(amount), setLimit(line, { id: id(), limit: amount })]);
+    }
+    await bank.liveThrough(day);
+    for (const { one, line } of day === 30 ? [] : pairs) {
+      const [account, loan] = [await one.standing(), await standingOf(line)];
+      expect([account.interest - account.balance, account.daysPastDue]).toEqual([
+        loan.owed,
+        loan.daysPastDue,
+      ]);
+    }
+  }
+  for (const { one, line } of pairs)
+    expect(-(await one.standing()).balance).toBe((await standingOf(line)).owed);
 });
 
 it('applies a backdated rate to an overdraft as to a credit line', async () => {

@@ -94,8 +94,7 @@ async function ofRevolving(
   const all: PastDue[] = [];
   for (const [i, debt] of debts.entries()) {
     const [interest, excess] = [await ofInterest(debt, pages[i]!, today), excesses[i]];
-    let since = today;
-    while (excess?.isOverOn(since - 1)) since -= 1;
+    const since = firstDayOver(excess?.isOverOn, today - 1);
     all.push({
       days: Math.max(interest.days, today - since),
       amount: interest.amount + (excess?.amount ?? 0n),
@@ -104,27 +103,60 @@ async function ofRevolving(
   return all;
 }
 
+/**
+ * Returns the arrears of a credit line or overdraft at the end of the closed `day`, when `unpaid`
+ * interest was booked on it. `overSince` is the first day of its excess over the limit, if it had one.
+ */
+export async function pastDueAt(
+  debt: Facility,
+  day: Day,
+  cut: bigint,
+  unpaid: bigint,
+  isOverOn: Excess['isOverOn'],
+): Promise<{ days: number; interest: PastDue; overSince: Day | undefined }> {
+  const query = { side: 'debits', reversed: true, to: cut } as const;
+  const page =
+    unpaid > 0n &&
+    (await debt.institution.client.accountTransfers(debt.account('interestDue'), query));
+  const interest = page
+    ? await ofInterest(debt, page, day, { unpaid, to: cut })
+    : { days: 0, amount: 0n };
+  const since = firstDayOver(isOverOn, day);
+  return {
+    days: Math.max(interest.days, day - since),
+    interest,
+    overSince: since > day ? undefined : since,
+  };
+}
+
+/** Returns the first day of the excess that lasts until `last`, or the next day if there is none. */
+function firstDayOver(isOverOn: Excess['isOverOn'] | undefined, last: Day): Day {
+  let since = last + 1;
+  while (isOverOn?.(since - 1)) since -= 1;
+  return since;
+}
+
+/** Returns a test of whether a credit line was beyond its limit on a day. It must have been at some time. */
+export async function overLimitTestOf(line: Loan, today: Day): Promise<Excess['isOverOn']> {
+  const { institution, unit, contract } = line;
+  const account = () => line.account('overLimit');
+  const bearer = { institution, unit, contract, chargedSide: 'debits', account } as const;
+  const [history] = await principalsSince([bearer], [institution.firstDay], today);
+  return (day) => balanceOn(history!, day) > 0n;
+}
+
 async function excessOfLines(
   lines: readonly Loan[],
   { today }: BankState,
 ): Promise<(Excess | null)[]> {
-  const { institution, unit } = lines[0]!;
+  const { institution } = lines[0]!;
   const memos = await institution.client.lookupAccounts(
     lines.map((line) => line.account('overLimit')),
   );
   const excesses = lines.map(async (line) => {
-    const [{ contract }, id] = [line, line.account('overLimit')];
-    const memo = memos.find((one) => one.id === id);
+    const memo = memos.find((one) => one.id === line.account('overLimit'));
     if (memo === undefined || debitBalance(memo) === 0n) return null;
-    const bearer = {
-      institution,
-      unit,
-      contract,
-      chargedSide: 'debits',
-      account: () => id,
-    } as const;
-    const [history] = await principalsSince([bearer], [institution.firstDay], today);
-    return { amount: debitBalance(memo), isOverOn: (day: Day) => balanceOn(history!, day) > 0n };
+    return { amount: debitBalance(memo), isOverOn: await overLimitTestOf(line, today) };
   });
   return Promise.all(excesses);
 }
@@ -160,11 +192,16 @@ async function excessOfOverdrafts(
  * back from the newest until they add up to the unpaid balance. A charge falls due on the first due
  * date after the last day that it covers.
  */
-async function ofInterest(loan: Facility, first: AccountTransfers, today: Day): Promise<PastDue> {
+async function ofInterest(
+  loan: Facility,
+  first: AccountTransfers,
+  today: Day,
+  { unpaid: balance = debitBalance(first.account), to = 0n } = {},
+): Promise<PastDue> {
   const { institution } = loan;
   const timing = timingOf(loan.contract);
   const pastDue = { days: 0, amount: 0n };
-  let left = debitBalance(first.account);
+  let left = balance;
   for (let page = first; left > 0n; ) {
     for (const row of page.transfers) {
       if (left === 0n || row.amount === 0n || (row.flags & NOT_POSTED) !== 0) continue;
@@ -180,7 +217,7 @@ async function ofInterest(loan: Facility, first: AccountTransfers, today: Day): 
     }
     const { nextPageToken: pageToken } = page;
     if (left === 0n || pageToken === null) break;
-    const query = { side: 'debits', reversed: true, limit: 64, pageToken } as const;
+    const query = { side: 'debits', reversed: true, limit: 64, to, pageToken } as const;
     page = await institution.client.accountTransfers(first.account.id, query);
   }
   return pastDue;

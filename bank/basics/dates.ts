@@ -44,13 +44,13 @@ export function formatDay(day: Day): string {
 
 /**
  * Parses 2026-01-31 or 20260131. Throws `bad_input`, naming `field`, unless the text is a date
- * after 1970-01-01.
+ * after 1970-01-01, or with `mayBeEarlier` any other than that.
  */
-export function parseDay(field: string, text: string): Day {
+export function parseDay(field: string, text: string, mayBeEarlier = false): Day {
   const extended = text.replace(/^(\d{4})(\d\d)(\d\d)$/, '$1-$2-$3');
   const isWellFormed = /^\d{4}-\d\d-\d\d$/.test(extended);
   const day = isWellFormed ? Date.parse(extended) / DAY_MS : Number.NaN;
-  if (day > 0 && formatDay(day) === extended) return day;
+  if ((day > 0 || (day < 0 && mayBeEarlier)) && formatDay(day) === extended) return day;
   const problem =
     isWellFormed && extended > '1970-01-01'
       ? 'is not a date: the calendar has no such day; write year, month and day, as in 2026-01-31'

@@ -2,7 +2,7 @@
 // Each exception is a control record with the business day in `userData32`.
 import { hash } from 'node:crypto';
 import { ArchivedError, TransferFlag } from '../../client/index.ts';
-import { NOTE_CHARACTERS_MAX } from '../../proto/note.ts';
+import { NOTE_CHARACTERS_MAX } from '../../client/note.ts';
 import { batchesOf } from '../basics/batches.ts';
 import { TransferCode } from '../basics/chart.ts';
 import { type Day, formatDay } from '../basics/dates.ts';

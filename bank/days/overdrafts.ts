@@ -15,10 +15,9 @@ import { asLender, isOfOneCustomer } from '../basics/error-scope.ts';
 import { inParallel } from '../basics/in-parallel.ts';
 import type { BankState, Institution } from '../institution/institution.ts';
 import { dueDatesOn, interestOf } from '../interest/accrual.ts';
-import { type ChargeState, chargedSoFar } from '../loans/charged.ts';
-import { createMemoAccounts } from '../loans/claim.ts';
+import { chargedSoFar } from '../loans/charged.ts';
 import { OverdraftHistory, principalOver } from '../overdrafts/history.ts';
-import { chargeOf, chargesOf, paymentOf } from '../overdrafts/interest.ts';
+import { bookCharges, paymentOf } from '../overdrafts/interest.ts';
 import { readFunds } from '../overdrafts/limit.ts';
 import { bookReservedCut } from '../overdrafts/limit-cut.ts';
 import { memoIdOf, Overdraft } from '../overdrafts/overdraft.ts';
@@ -167,24 +166,6 @@ export async function workOverdrafts(
     return newest ? [[current.id, newest.amount > 0n ? day : newest.day - 1] as const] : [];
   });
   await enterValueDated(institution, day, new Map(lastUsed));
-}
-
-/** Books an overdraft's interest charges up to the day `last`, and returns their amounts. */
-export async function bookCharges(
-  overdraft: Overdraft,
-  sofar: ChargeState,
-  history: OverdraftHistory,
-  last: Day,
-  { terms }: BankState,
-): Promise<{ amount: bigint; isNew: boolean }[]> {
-  const booked = [];
-  for (const charge of chargesOf(overdraft, sofar, history, last, terms)) {
-    const [once, head, others] = chargeOf(overdraft, charge);
-    await createMemoAccounts(overdraft, others, []);
-    const result = await bookOnce(overdraft.institution, once, head, others);
-    booked.push({ amount: charge.amount, isNew: result === 'created' });
-  }
-  return booked;
 }
 
 /**

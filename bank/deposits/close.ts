@@ -26,7 +26,7 @@ import {
   quoteOf,
   termsOfTerm,
 } from './quote.ts';
-import { endingOf, postingsOf } from './standing.ts';
+import { endingOf, importedPostingOf, postingsOf } from './standing.ts';
 import { type DepositState, readDeposit } from './state.ts';
 import { sendChain, workAlone } from './work.ts';
 
@@ -118,7 +118,10 @@ async function checkedQuoteOf(
   if (stale !== null) throw stale;
   const obstacle = hasEnded ? null : obstacleToClosing(state);
   if (obstacle !== null) throw obstacle;
-  const posted = contract.maturity === null ? [] : await postingsOf(deposit);
+  const posted =
+    contract.maturity === null
+      ? []
+      : [...(await importedPostingOf(deposit)), ...(await postingsOf(deposit))];
   const quote = quoteOf(state, posted, present, penalty);
   if (quote.paidOut > 0n || quote.interest > 0n) await assertPayable(deposit);
   if (hasEnded) return { ...quote, paidOut: quote.interest - quote.tax };

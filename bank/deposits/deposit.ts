@@ -1,4 +1,3 @@
-/** The highest number of a customer's deposit. Numbers start at 1. */
 import {
   type Account,
   AccountFlag,
@@ -17,6 +16,7 @@ import type { DepositContract } from '../interest/deposit-term.ts';
 import { RENEWALS } from '../interest/deposit-term.ts';
 import { RATE_MAX } from '../interest/terms.ts';
 
+/** The highest number of a customer's deposit. Numbers start at 1. */
 export const DEPOSIT_NUMBER_MAX = 999;
 
 /**
@@ -32,6 +32,9 @@ const FIELDS = {
   rate: 24,
   renew: 2,
   start: 22,
+  isStartNegative: 1,
+  wasRenewed: 1,
+  isDueAtImport: 1,
 } as const;
 
 export interface StoredDeposit extends DepositContract {
@@ -98,12 +101,11 @@ export class Deposit {
       return null;
     const product = account.userData32;
     if (institution.depositRules(product)?.codes.deposit !== account.code) return null;
-    const { firstDay, maturity, number, hasSpareCurrent, isFixed, rate, renew, start } = unpack(
-      FIELDS,
-      account.userData128,
-    );
+    const fields = unpack(FIELDS, account.userData128);
+    const { firstDay, maturity, number, hasSpareCurrent, isFixed, rate, renew } = fields;
+    const start = fields.isStartNegative ? -fields.start : fields.start;
     const isValid = number >= 1 && number <= DEPOSIT_NUMBER_MAX && rate <= RATE_MAX;
-    if (!isValid || (maturity > 0 && maturity <= firstDay)) return null;
+    if (!isValid || (maturity > 0 && maturity <= firstDay && !fields.isDueAtImport)) return null;
     if (start > firstDay || renew > (maturity > 0 ? RENEWALS.length : 0)) return null;
     if ((account.flags & AccountFlag.debitsMustNotExceedCredits) === 0) return null;
     const contract = {
@@ -114,7 +116,9 @@ export class Deposit {
       number,
       hasSpareCurrent: hasSpareCurrent !== 0,
       ...(renew > 0 && { renew: RENEWALS[renew - 1]! }),
-      ...(start > 0 && { start }),
+      ...(start !== 0 && { start }),
+      ...(fields.wasRenewed > 0 && { wasRenewed: true as const }),
+      ...(fields.isDueAtImport > 0 && { isDueAtImport: true as const }),
     };
     return new Deposit(institution, account.id >> 64n, contract, account.id);
   }
@@ -154,7 +158,10 @@ export class Deposit {
       isFixed: fixedRate !== null,
       rate: fixedRate ?? 0,
       renew: renew === undefined ? 0 : RENEWALS.indexOf(renew) + 1,
-      start,
+      start: Math.abs(start),
+      isStartNegative: start < 0,
+      wasRenewed: this.contract.wasRenewed ?? false,
+      isDueAtImport: this.contract.isDueAtImport ?? false,
     };
     const ledger = this.institution.ledger.number;
     return [

@@ -218,12 +218,13 @@ async function assertTier(deposit: Deposit, request: NewDeposit): Promise<void> 
  * Books a deposit's opening payment once, and returns false if another call already has. `paid`
  * builds the money transfers anew for each attempt. They are linked behind a zero-amount transfer
  * that carries `userData` and the idempotent id, because an id whose own transfer lacks funds can
- * never be used again.
+ * never be used again. `blocks` come last, because a blocked account can't be locked.
  */
 export function payIn(
   deposit: Deposit,
   userData: Pick<NewTransfer, 'userData128' | 'userData32'>,
   paid: () => readonly NewTransfer[],
+  blocks: () => readonly NewTransfer[] = () => [],
 ): Promise<boolean> {
   const { institution, contract, rules } = deposit;
   const account = deposit.account('interestDue');
@@ -240,6 +241,7 @@ export function payIn(
       throw new BankError('deposit_differs', 'deposit: it was closed; take another number');
     const transfers = [head, ...(state ? unlockOf(state) : []), ...paid()];
     if (contract.maturity !== null) transfers.push(lockOf(deposit));
+    transfers.push(...blocks());
     const results = await sendOnce(institution, once, transfers, 0);
     const reason = reasonOf(results);
     if (reason === 'created' || reason === 'exists') return reason === 'created';

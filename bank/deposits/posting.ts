@@ -35,6 +35,8 @@ const { pending, balancingDebit, closingDebit } = TransferFlag;
  */
 export interface DepositPosting {
   readonly first: Day;
+  /** `gross` before rounding, in fractions of a minor unit. */
+  readonly earned: bigint;
   readonly gross: bigint;
   /** The withholding tax, followed by each of its surcharges, in minor units. */
   readonly taxes: readonly bigint[];
@@ -69,10 +71,12 @@ export function postingAfter(
   // An interrupted import has not booked the amounts that the first posting depends on.
   if (state.opened === null && contract.start !== undefined) return null;
   const first = posted.through + 1;
-  const through = Math.min(last, postingDayAfter(contract, rules, first) - 1);
   // Imported accrued interest is due even if the deposit is closed before its first day here has
   // ended.
   const brought = first === contract.firstDay ? posted.dropped : 0n;
+  const dueOn =
+    brought > 0n && contract.isDueAtImport ? first : postingDayAfter(contract, rules, first);
+  const through = Math.min(last, dueOn - 1);
   if (through < (brought > 0n ? first - 1 : first)) return null;
   const termsThen = termsOn(terms, contract.product, Math.max(first, through))!;
   const { rounding, deposit: rulesThen } = termsThen;
@@ -83,22 +87,15 @@ export function postingAfter(
   const earned =
     posted.carried + carry + earnedOver(terms, term, principal, first, through, brought);
   const { amount: gross, carried } = rounded(earned, rounding);
-  // The daily accrual also covers an overdraft limit, which is booked as a credit, so the posting's
-  // adjustment takes that interest out again.
-  const booked = {
-    opening: principal.opening + state.limit.opening,
-    movements: [...principal.movements, ...state.limit.movements],
-  };
-  const accrued = rounded(
-    posted.dropped + accruedOver(terms, contract, booked, first, through),
-    'carry',
-  );
+  const accrued = rounded(accruedInBooks(state, first, through, terms), 'carry');
   const taxes = taxesOn(gross, rulesThen!);
   const net = taxes.reduce((left, tax) => left - tax, gross);
   assert(net >= 0n && net <= gross, 'net interest is negative or above gross');
-  const renews = !hasEnded && termOn(contract, through + 1).start > first;
+  const nextTerm = termOn(contract, through + 1);
+  const renews = !hasEnded && nextTerm.isRenewed && nextTerm.start > Math.min(first, through);
   return {
     first: Math.min(first, through),
+    earned,
     gross,
     taxes,
     net,
@@ -107,6 +104,25 @@ export function postingAfter(
     taken: renews ? takenOf(state, through, rules.payOut ? 0n : net) : 0n,
     next: { through, carried, dropped: accrued.carried },
   };
+}
+
+/**
+ * Returns a deposit's share of its product's daily accruals for the days from `first` to `last`, with
+ * what earlier postings have left, in fractions of a minor unit.
+ */
+export function accruedInBooks(
+  { deposit, posted, principal, limit }: DepositState,
+  first: Day,
+  last: Day,
+  terms: readonly Terms[],
+): bigint {
+  // The daily accrual also covers an overdraft limit, which is booked as a credit, so the posting's
+  // adjustment takes that interest out again.
+  const booked = {
+    opening: principal.opening + limit.opening,
+    movements: [...principal.movements, ...limit.movements],
+  };
+  return posted.dropped + accruedOver(terms, deposit.contract, booked, first, last);
 }
 
 /**
@@ -120,7 +136,8 @@ function takenOf(state: DepositState, through: Day, added: bigint): bigint {
     return 0n;
   // A seizure by a creditor lowers the principal, and is not made up from the interest.
   const kept = min(opened ?? 0n, amountOfTerm(state, through));
-  const beyond = max(balanceOn(principal, through) - kept, 0n) + added;
+  const beyond =
+    max(balanceOn(principal, Math.max(through, deposit.contract.firstDay)) - kept, 0n) + added;
   const free = netPrincipal(principal) + added - account.debitsPending + (lock?.amount ?? 0n);
   return max(min(beyond, free), 0n);
 }

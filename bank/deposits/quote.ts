@@ -45,7 +45,7 @@ const MILLION = 1_000_000n;
 
 /**
  * Computes the amounts of closing a deposit today, for both preview and booking. `posted` lists its
- * postings so far. `penalty` defaults to the product's rule. `paidOut` is negative if the balance
+ * postings so far, after any that `importedPostingOf` gives. `penalty` defaults to the product's rule. `paidOut` is negative if the balance
  * doesn't cover the penalty.
  */
 export function quoteOf(
@@ -91,7 +91,12 @@ export function obstacleToClosing({ deposit, account, lock }: DepositState): Ban
  */
 export function endOfGrace(deposit: Deposit, terms: readonly Terms[], day: Day): Day | null {
   const { start, isRenewed } = termOn(deposit.contract, day);
-  return isRenewed ? start + (termsOfTerm(deposit, terms, day).graceDays ?? GRACE_DAYS) : null;
+  if (!isRenewed && !deposit.contract.wasRenewed) return null;
+  return start + graceDaysOf(termsOfTerm(deposit, terms, day));
+}
+
+export function graceDaysOf({ graceDays = GRACE_DAYS }: Terms): number {
+  return graceDays;
 }
 
 /**

@@ -1,9 +1,10 @@
 import { type AccountTransfer, availableOf, TransferFlag } from '../../client/index.ts';
+import { sum } from '../basics/bigint.ts';
 import { TransferCode } from '../basics/chart.ts';
 import type { Day } from '../basics/dates.ts';
 import { CHAIN_MAX } from '../basics/derived-id.ts';
 import { dayOfBooking } from '../institution/calendar.ts';
-import { contractOn, postingDayAfter, tierOf } from '../interest/deposit-interest.ts';
+import { contractOn, postingDayAfter, taxesOn, tierOf } from '../interest/deposit-interest.ts';
 import { termOn } from '../interest/deposit-term.ts';
 import { termsOn } from '../interest/terms.ts';
 import { isCharge } from '../loans/charged.ts';
@@ -18,7 +19,7 @@ import {
   type PostedInterest,
   quoteOf,
 } from './quote.ts';
-import { amountOfTerm, isClosing, readDeposit } from './state.ts';
+import { amountOfTerm, isClosing, openingsOf, readDeposit } from './state.ts';
 
 const POSTING_MEMBERS_MAX = 16n;
 
@@ -67,7 +68,7 @@ export async function depositStandingOf(deposit: Deposit): Promise<DepositStandi
   const state = await readDeposit(deposit, today);
   const { account, posted, hasEnded } = state;
   const [postings, ending] = [await postingsOf(deposit), hasEnded ? await endingOf(deposit) : null];
-  const closing = quoteOf(state, postings, present);
+  const closing = quoteOf(state, [...(await importedPostingOf(deposit)), ...postings], present);
   // A deposit that was closed on its maturity day has not renewed.
   const day = hasEnded ? posted.through : today;
   const term = termOn(contract, day);
@@ -91,7 +92,7 @@ export async function depositStandingOf(deposit: Deposit): Promise<DepositStandi
     postings,
     ending,
     maturity: term.maturity,
-    renewedOn: term.isRenewed ? term.start : null,
+    renewedOn: term.isRenewed || contract.wasRenewed ? term.start : null,
     graceUntil: endOfGrace(deposit, terms, day),
     closing: hasEnded || obstacleToClosing(state) !== null ? null : closing,
   };
@@ -121,6 +122,27 @@ export async function postingsOf(deposit: Deposit): Promise<PostedInterest[]> {
     if (row.code === TransferCode.tax) posting.tax += amount;
   }
   return postings.filter(({ gross }) => gross > 0n);
+}
+
+/**
+ * Returns the interest that another system had posted in an imported term deposit's running term, on
+ * which its penalty may depend. Unless the import named it, it is the balance beyond the principal.
+ */
+export async function importedPostingOf(deposit: Deposit): Promise<PostedInterest[]> {
+  const { institution, contract, rules } = deposit;
+  const { start: from, firstDay, maturity } = contract;
+  if (from === undefined || maturity === null) return [];
+  const query = { code: TransferCode.depositImported };
+  const { transfers } = await institution.client.accountTransfers(
+    deposit.account('interestDue'),
+    query,
+  );
+  const period = { from, to: Math.max(from, Math.min(firstDay, maturity) - 1) };
+  const gross = transfers.find(({ amount }) => amount === 0n)?.userData128;
+  if (gross !== undefined) return [{ ...period, gross, tax: sum(taxesOn(gross, rules)) }];
+  const balance = transfers.find((one) => one.creditAccountId === deposit.account('principal'));
+  const principal = (await openingsOf([deposit])).get(deposit)?.userData128 ?? 0n;
+  return [{ ...period, gross: (balance?.amount ?? principal) - principal, tax: 0n }];
 }
 
 /**

@@ -62,12 +62,16 @@ export async function readDeposit(deposit: Deposit, today?: Day): Promise<Deposi
   return (await readDeposits([deposit], today ?? (await deposit.institution.present()).today))[0]!;
 }
 
-/** Reads the state of several deposits. They must be in one unit, and few enough for one call. */
+/**
+ * Reads the state of several deposits. They must be in one unit, and few enough for one call. With
+ * `closed`, their postings and balances are those at that day's cut-off.
+ */
 export async function readDeposits(
   deposits: readonly Deposit[],
   today: Day,
+  closed?: { readonly day: Day; readonly cut: bigint },
 ): Promise<DepositState[]> {
-  const postings = await chargedSoFar(deposits);
+  const postings = await chargedSoFar(deposits, closed?.cut);
   const firsts = postings.map(({ through }) => through + 1);
   const balances = await balancesSince(deposits, firsts, today);
   // Read the renewed deposits again separately, so that the others need not be read so far back.
@@ -95,7 +99,12 @@ export async function readDeposits(
     const lender = lenders.find(
       ({ id, ledger }) => id === lenderIds[i] && ledger === account.ledger,
     );
-    const [principal, limit] = apartFromLimit(balances[i]!, lender);
+    const [principal, limit] = apartFromLimit(balances[i]!, lender).map(
+      ({ opening, movements }) => ({
+        opening,
+        movements: closed ? movements.filter(({ day }) => day <= closed.day) : movements,
+      }),
+    ) as [PrincipalHistory, PrincipalHistory];
     const lock = locks.get(deposit)?.pendingState === 'pending' ? locks.get(deposit)! : null;
     const opened = mayBeLocked.includes(deposit)
       ? (openings.get(deposit)?.userData128 ?? null)

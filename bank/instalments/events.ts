@@ -81,6 +81,7 @@ const IMPORT_DETAILS = [
   'arrearsInterest',
   'arrearsSince',
   'fees',
+  'accrualOffset',
 ] as const;
 export type ImportDetails = Readonly<Record<(typeof IMPORT_DETAILS)[number], bigint>>;
 

@@ -202,7 +202,7 @@ function importedStateOf(agreement: Agreement, imported: ImportDetails, day: Day
     principal: shareOf(all - arrearsInterest, i),
     interest: shareOf(arrearsInterest, i),
   }));
-  return { day, arrears, fees, size };
+  return { day, arrears, fees, size, accrualOffset: BigInt.asIntN(128, imported.accrualOffset) };
 }
 
 async function wholeHistory(loan: Loan, first: AccountTransfers): Promise<LoanHistory> {

@@ -30,7 +30,8 @@ import { staleDay } from '../institution/calendar.ts';
 import type { BankState, Institution } from '../institution/institution.ts';
 import { assertAgainst, stateAsOf } from '../institution/migration.ts';
 import { createCoded } from '../institution/own-accounts.ts';
-import { needVersion2 } from '../institution/version.ts';
+import { needVersion, needVersion2 } from '../institution/version.ts';
+import { exactOf } from '../interest/accrued.ts';
 import { dueDay, isDueOn } from '../interest/periods.ts';
 import { createMemoAccounts } from '../loans/claim.ts';
 import { assertNumber, Loan } from '../loans/loan.ts';
@@ -151,7 +152,9 @@ export class LoanImport {
     const institution = this.#institution;
     const stale = staleDay(institution, (await institution.present()).today, 'an import', 0);
     if (stale !== null) throw stale;
-    await needVersion2(institution);
+    await (loans.some(({ accrued }) => accrued !== undefined)
+      ? needVersion(institution, 4)
+      : needVersion2(institution));
     await createCoded(institution, [['migration', this.#code]]);
     const [present, accounts] = await Promise.all([institution.present(), this.#accountsOf(loans)]);
     if (this.#key !== undefined && this.#begunOn === undefined && loans.length > 0) {
@@ -281,8 +284,15 @@ export class LoanImport {
       arrearsInterest,
       fees,
       arrearsSince: BigInt(input.arrearsSince ?? 0),
+      accrualOffset: 0n,
     };
     const event = { kind: 'import', day: asOf, amount: principal, imported } as const;
+    if (input.accrued !== undefined) {
+      const { interest, day } = amortizationWith(state, event, asOf - 1);
+      interest.accrue(principal, day, asOf);
+      const offset = exactOf(input, interest.exact.unit) - interest.exactAccrued;
+      imported.accrualOffset = BigInt.asUintN(128, offset);
+    }
     return { state, event, isKnown: Boolean(existing), accounts };
   }
 }
@@ -359,6 +369,7 @@ async function catchUp({ state, event }: Prepared, isNew: boolean): Promise<void
   const days = daysFrom(event.day, today).filter(
     (day) =>
       isDueOn(agreement, day) ||
+      (day === event.day && event.imported!.arrears > 0n) ||
       (day === event.day + 1 && event.imported!.arrears + event.imported!.fees > 0n),
   );
   const lacksRate = backdated.some(({ to }) => to > event.day);

@@ -2,6 +2,7 @@ import { type Day, formatDay } from '../basics/dates.ts';
 import { refuse } from '../basics/error.ts';
 import type { BankState, Institution } from '../institution/institution.ts';
 import { costOfDays, EXACT_UNIT, type Pricing } from '../interest/accrual.ts';
+import { type AccruedInterest, assertAccrued } from '../interest/accrued.ts';
 import { dueDay } from '../interest/periods.ts';
 import { RATE_MAX, termsOn } from '../interest/terms.ts';
 import { assertAmount } from '../loans/loan.ts';
@@ -27,13 +28,14 @@ type Shared =
   | 'step'
   | 'method'
   | 'balloon'
+  | 'sizedOver'
   | 'dayOfMonth';
 
 /**
  * A running loan to import from another system. It needs `count`, `instalment` or both. Amounts are
- * in minor units.
+ * in minor units. Without `accrued`, the interest since `interestFrom` is computed.
  */
-export interface RunningLoan extends Pick<NewInstalmentLoan, Shared> {
+export interface RunningLoan extends Pick<NewInstalmentLoan, Shared>, AccruedInterest {
   /** All outstanding principal, including what is overdue. */
   readonly principal: bigint;
   readonly nextDue: Day;
@@ -119,6 +121,7 @@ export function agreementFor(
     fees: loan.fees,
   }))
     if (amount) assertAmount(field, amount);
+  assertAccrued(loan);
   if (loan.arrears === undefined && arrearsSince !== undefined)
     refuse('arrears', 'missing, although they have a first day; give what is overdue, or 0');
   if (arrearsInterest > arrears)

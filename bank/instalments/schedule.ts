@@ -146,18 +146,12 @@ export async function scheduleFrom(
   const cancelledOn = inForce.find(({ kind }) => kind === 'cancellation')?.day ?? null;
   const planned =
     draw === undefined ? new Amortization(agreement, rates, agreement.start, limit) : amortization;
-  const own = inForce.findLast(
-    ({ change }) => change && change.day <= day && (change.rate ?? change.margin) !== undefined,
-  )?.change;
-  const isFixed = own === undefined ? contract.instalments!.isFixed : own.rate !== undefined;
   return {
     ...amounts,
     day,
     agreement,
     principal: limit,
-    rate: rates.findLast(({ from }) => from <= day)!.rate,
-    isFixed,
-    margin: isFixed ? 0 : (own?.margin ?? contract.margin),
+    ...ownRateOn(loan, present, history.events, day),
     drawn: draw === undefined ? null : { day: draw.day, amount: draw.amount },
     instalments: cancelledOn === null ? planned.finish() : [],
     lastDue: planned.last.due,
@@ -170,6 +164,23 @@ export async function scheduleFrom(
     cancelledOn,
     changes: changesIn(history, present),
   };
+}
+
+/** Returns an instalment loan's rate on `day`, and whether it is fixed or else its margin. */
+export function ownRateOn(
+  loan: Loan,
+  present: BankState,
+  events: readonly LoanEvent[],
+  day: Day,
+): Pick<LoanSchedule, 'rate' | 'isFixed' | 'margin'> {
+  const { contract } = loan;
+  const inForce = eventsInForce(events);
+  const own = inForce.findLast(
+    ({ change }) => change && change.day <= day && (change.rate ?? change.margin) !== undefined,
+  )?.change;
+  const isFixed = own === undefined ? contract.instalments!.isFixed : own.rate !== undefined;
+  const { rate } = ratesOf(loan, present, inForce).findLast(({ from }) => from <= day)!;
+  return { rate, isFixed, margin: isFixed ? 0 : (own?.margin ?? contract.margin) };
 }
 
 /**

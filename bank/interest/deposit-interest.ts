@@ -238,5 +238,6 @@ export function postingDayAfter(contract: DepositContract, { post }: DepositRule
 }
 
 export function isPostingDay(contract: DepositContract, rules: DepositRules, day: Day): boolean {
+  if (day === contract.firstDay) return contract.isDueAtImport ?? false;
   return day > contract.firstDay && postingDayAfter(contract, rules, day - 1) === day;
 }

@@ -18,6 +18,10 @@ export interface DepositContract {
   readonly firstDay: Day;
   /** For an imported deposit only: the day on which it, or its term, began in the other system. */
   readonly start?: Day;
+  /** For an imported deposit only: its first term here was a renewal, and so has days of grace. */
+  readonly wasRenewed?: true;
+  /** For an imported deposit only: its interest or its maturity fell due by `firstDay`. */
+  readonly isDueAtImport?: true;
   /**
    * End of the first term, or null for savings. A deposit that does not renew earns nothing from
    * this day on, and is paid out.

@@ -29,7 +29,7 @@ import { principalIdsOf } from '../customers/current.ts';
 import type { Institution } from '../institution/institution.ts';
 import type { Movement } from '../interest/accrual.ts';
 import type { Debt } from '../interest/terms.ts';
-import { shiftsIn } from '../value-dates/shifts.ts';
+import { shiftsIn } from '../interest/value-shifts.ts';
 import type { InterestBearer } from './charged.ts';
 import {
   type ContractData,

@@ -48,10 +48,21 @@ export async function openLoan(
   { party, limit, product, margin, dueDate, number = 0 }: NewLoan,
 ): Promise<{ loan: Loan; isNew: boolean }> {
   const wanted = { party, limit, product, margin, dueDate, number };
+  const present = await institution.present();
+  assertLine(institution, present, wanted);
+  return openContract(institution, present, wanted);
+}
+
+/** Throws unless a credit line can be opened on these terms. */
+export function assertLine(
+  institution: Institution,
+  present: BankState,
+  wanted: Required<NewLoan>,
+): void {
+  const { product, dueDate } = wanted;
   assertValid(wanted);
   if (!Number.isInteger(dueDate) || dueDate < 1 || dueDate > DUE_DATE_MAX)
     throw new BankError('bad_input', `due day: must be 1 to ${DUE_DATE_MAX}`);
-  const present = await institution.present();
   const { from } = termsToOpenWith(institution, present, product);
   const coming = present.terms.filter((one) => one.product === product && one.from >= from);
   if (coming.some(({ dayCount }) => dayCount === 'MONTH/12'))
@@ -59,7 +70,6 @@ export async function openLoan(
       'bad_input',
       `product: ${product} counts by MONTH/12, which needs instalments; give a schedule, or take another product`,
     );
-  return openContract(institution, present, wanted);
 }
 
 /**

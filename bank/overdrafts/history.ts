@@ -2,7 +2,7 @@ import { max, sum } from '../basics/bigint.ts';
 import { type Day, daysFrom } from '../basics/dates.ts';
 import type { PrincipalHistory } from '../interest/accrual.ts';
 import { type Terms, termsOn } from '../interest/terms.ts';
-import { NO_SHIFTS, type ValueShifts } from '../value-dates/shifts.ts';
+import { NO_SHIFTS, type ValueShifts } from '../interest/value-shifts.ts';
 
 /** An overdraft's position at the end of `day`, which applies until the next record. */
 export interface OverdraftUse {

@@ -5,13 +5,14 @@ import { type NewTransfer, TransferFlag } from '../../client/index.ts';
 import { max, min, sum } from '../basics/bigint.ts';
 import { debitBalance, TransferCode } from '../basics/chart.ts';
 import { type Day, daysFrom } from '../basics/dates.ts';
-import { derivedId, type OnceKey } from '../basics/derived-id.ts';
+import { bookOnce, derivedId, type OnceKey } from '../basics/derived-id.ts';
 import type { BankState } from '../institution/institution.ts';
 import { EXACT_UNIT, endOfCharge, interestOf, rounded } from '../interest/accrual.ts';
 import type { Terms } from '../interest/terms.ts';
+import { carryAfter } from '../interest/value-shifts.ts';
 import { chargeAfter, type InterestCharge } from '../loans/charge.ts';
 import { type ChargeState, chargedSoFar, userDataOf } from '../loans/charged.ts';
-import { carryAfter } from '../value-dates/shifts.ts';
+import { createMemoAccounts } from '../loans/claim.ts';
 import { type OverdraftHistory, principalOver } from './history.ts';
 import type { Overdraft } from './overdraft.ts';
 import { historiesThrough } from './use.ts';
@@ -89,6 +90,24 @@ export function chargeOf(
     { ...head, ...userDataOf(day, next), id: derivedId(day, name, 0) },
     others.filter((one) => one.amount > 0n),
   ];
+}
+
+/** Books an overdraft's interest charges up to the day `last`, and returns their amounts. */
+export async function bookCharges(
+  overdraft: Overdraft,
+  sofar: ChargeState,
+  history: OverdraftHistory,
+  last: Day,
+  { terms }: BankState,
+): Promise<{ amount: bigint; isNew: boolean }[]> {
+  const booked = [];
+  for (const charge of chargesOf(overdraft, sofar, history, last, terms)) {
+    const [once, head, others] = chargeOf(overdraft, charge);
+    await createMemoAccounts(overdraft, others, []);
+    const result = await bookOnce(overdraft.institution, once, head, others);
+    booked.push({ amount: charge.amount, isNew: result === 'created' });
+  }
+  return booked;
 }
 
 /**

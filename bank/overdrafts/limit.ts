@@ -69,7 +69,11 @@ export async function createLender(
  * Builds the transfer that raises an account's overdraft limit by `amount`, or lowers it if
  * `amount` is negative.
  */
-export function changeOf({ clock }: Institution, account: Account, amount: bigint): NewTransfer {
+export function changeOf(
+  { clock }: Institution,
+  account: Pick<Account, 'id' | 'ledger'>,
+  amount: bigint,
+): NewTransfer {
   const lender = limitAccountId(account.id);
   return {
     id: clock.newId(),

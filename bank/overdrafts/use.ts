@@ -8,9 +8,9 @@ import { TransferCode } from '../basics/chart.ts';
 import { type Day, daysFrom } from '../basics/dates.ts';
 import { derivedId, isDerivedFrom, type OnceKey } from '../basics/derived-id.ts';
 import type { BankState } from '../institution/institution.ts';
+import { shiftsIn, type ValueShifts } from '../interest/value-shifts.ts';
 import type { InterestBearer } from '../loans/charged.ts';
 import { principalsSince } from '../loans/uncharged.ts';
-import { shiftsIn, type ValueShifts } from '../value-dates/shifts.ts';
 import { OverdraftHistory, type OverdraftUse } from './history.ts';
 import type { Overdraft } from './overdraft.ts';
 
@@ -66,11 +66,17 @@ export async function recordedUses(
   return all;
 }
 
-/** Reads each overdraft's corrections of value dates. The overdrafts must all be in one unit. */
-export async function correctionsOf(overdrafts: readonly Overdraft[]): Promise<ValueShifts[]> {
+/**
+ * Reads each overdraft's corrections of value dates, up to the timestamp `to` unless that is 0. The
+ * overdrafts must all be in one unit.
+ */
+export async function correctionsOf(
+  overdrafts: readonly Overdraft[],
+  to = 0n,
+): Promise<ValueShifts[]> {
   const { client } = overdrafts[0]!.institution;
   const ids = overdrafts.map((one) => one.account('interestDue'));
-  const query = { code: TransferCode.valueShift };
+  const query = { code: TransferCode.valueShift, to };
   const all: ValueShifts[] = [];
   for (const { account, transfers, nextPageToken } of await client.statementPages(ids, query)) {
     const isWhole = nextPageToken === null;
@@ -126,6 +132,7 @@ export async function historiesThrough(
   firsts: readonly Day[],
   last: Day,
   present: BankState,
+  correctedUntil = 0n,
 ): Promise<OverdraftHistory[]> {
   const { institution, unit } = overdrafts[0]!;
   const { controlRecords, firstDay } = institution;
@@ -135,7 +142,7 @@ export async function historiesThrough(
       overdrafts,
       firsts.map((first) => Math.min(first, worked)),
     ),
-    correctionsOf(overdrafts),
+    correctionsOf(overdrafts, correctedUntil),
   ]);
   for (const day of daysFrom(worked + 1, last)) {
     const cut = await controlRecords.cutOf(day, unit);

@@ -45,7 +45,7 @@ export class Amortization extends AmortizationState {
     principal: bigint,
     { checkpoint, futureTerms = [], imported, ...ruleDates }: StartOptions = {},
   ) {
-    super(agreement, day, principal, checkpoint?.carried ?? 0n);
+    super(agreement, day, principal, checkpoint?.carried ?? imported?.accrualOffset ?? 0n);
     const { rulesV2From = 0, rulesV3From = 0, rulesV4From = 0 } = ruleDates;
     // Imports came with version 2 of the loan rules, so version 1 never applies to an imported
     // loan.

@@ -82,7 +82,12 @@ export class InstalmentSchedule {
       this.rows.push({ ...row, hasLateFee: true, paid: { principal: 0n, interest: 0n } });
       this.notDue -= row.principal;
     }
-    this.agreement = { ...this.agreement, count: this.agreement.count + arrears.length };
+    const { count, sizedOver } = this.agreement;
+    const counts = {
+      count: count + arrears.length,
+      sizedOver: sizedOver && sizedOver + arrears.length,
+    };
+    this.agreement = { ...this.agreement, ...counts };
     this.next = arrears.length;
     this.lastOpen += arrears.length;
     this.#interest.timetable.base = arrears.length;

@@ -69,7 +69,7 @@ export function sizesOf(
  * principal that accrues interest, overdue or not.
  */
 export function keptSizesOf(
-  { method, balloon }: Agreement,
+  { method, balloon, sizedOver }: Agreement,
   exact: ExactInterest,
   balance: OpenDebt,
   costs: readonly bigint[],
@@ -80,7 +80,7 @@ export function keptSizesOf(
   const isLevel = method === 'equal-instalments';
   const each = isLevel ? wanted : wanted - exact.round(bearing * costs[0]!);
   const last = lastOf(exact, balance, isLevel ? costs : costs.map(() => 0n), each);
-  const fits = each > 0n && last > 0n && last <= 2n * each + balloon;
+  const fits = each > 0n && last > 0n && (sizedOver > 0 || last <= 2n * each + balloon);
   return fits ? [...Array<bigint>(costs.length - 1).fill(each), last] : null;
 }
 

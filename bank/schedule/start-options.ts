@@ -32,6 +32,11 @@ export interface ImportedState {
    * have it computed.
    */
   readonly size: bigint;
+  /**
+   * The other system's accrued interest less what the loan's present principal and rate give for those
+   * days, in fixed-point fractions of a minor unit.
+   */
+  readonly accrualOffset?: bigint;
 }
 
 /**

@@ -93,12 +93,12 @@ const LABELS: Readonly<Record<number, Readonly<Record<number, string>>>> = {
 };
 
 /**
- * Statement descriptions of deposit transfers, by transfer code. Other programs may use the same
- * codes, so a description applies only if the id of the debit account (or credit account, without
- * `isDebit`) has the suffix `end`.
+ * Statement descriptions of deposit transfers and imports, by transfer code. Other programs may use
+ * the same codes, so a description applies only if the id of the debit or credit account, as `isDebit`
+ * says, has the suffix `end`. Without `isDebit` either will do.
  */
 const DEPOSIT_LABELS: Readonly<
-  Record<number, readonly [words: string, end: number, isDebit: boolean]>
+  Record<number, readonly [words: string, end: number, isDebit?: boolean]>
 > = {
   [TransferCode.interest]: ['Interest', IdEnd.interest, true],
   [TransferCode.tax]: ['Tax withheld', IdEnd.interest, true],
@@ -107,7 +107,8 @@ const DEPOSIT_LABELS: Readonly<
   [TransferCode.paidOut]: ['Paid out', IdEnd.deposit, true],
   [TransferCode.interestTaken]: ['Interest paid out', IdEnd.deposit, true],
   [TransferCode.interestPaidOut]: ['Interest paid out', IdEnd.interest, true],
-  [TransferCode.depositImported]: ['Imported', IdEnd.deposit, false],
+  [TransferCode.depositImported]: ['Imported', IdEnd.deposit],
+  [TransferCode.accountImported]: ['Balance brought forward', IdEnd.migration],
 };
 
 /**
@@ -162,7 +163,8 @@ export function depositLabelOf(booking: LineTransfer): string | null {
   const { code, debitAccountId, creditAccountId } = booking;
   const [label, end, isDebit] = DEPOSIT_LABELS[code] ?? [];
   const isOwn = label !== undefined && isBanksTransfer(booking);
-  return isOwn && hasIdEnd(isDebit ? debitAccountId : creditAccountId, end!) ? label : null;
+  const ids = [isDebit === false ? [] : debitAccountId, isDebit ? [] : creditAccountId].flat();
+  return isOwn && ids.some((id) => hasIdEnd(id, end!)) ? label : null;
 }
 
 /**

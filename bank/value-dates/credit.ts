@@ -21,13 +21,13 @@ import { Deposit } from '../deposits/deposit.ts';
 import { dayOfBooking, staleDay } from '../institution/calendar.ts';
 import type { BankState, Institution } from '../institution/institution.ts';
 import { needVersion } from '../institution/version.ts';
+import { type DatedAmount, shiftsOf } from '../interest/value-shifts.ts';
 import { idUsed } from '../loans/loan.ts';
 import { assertId, assertOrder, type Order, type Receipt } from '../loans/order.ts';
 import { nextVersion, READ_AGAIN, sendAsVersion, untilBooked } from '../loans/version.ts';
 import { Overdraft } from '../overdrafts/overdraft.ts';
 import { correctOverdraft } from './overdraft.ts';
 import { correctSavings } from './savings.ts';
-import { type DatedAmount, shiftsOf } from './shifts.ts';
 
 /** New money for a current or savings account, which counts for interest from `valueDay`. */
 export interface DatedCredit extends Order {

@@ -4,18 +4,18 @@ import { min } from '../basics/bigint.ts';
 import { debitBalance, TransferCode } from '../basics/chart.ts';
 import { type Day, partsOf } from '../basics/dates.ts';
 import { BankError } from '../basics/error.ts';
-import { bookCharges } from '../days/overdrafts.ts';
 import type { BankState } from '../institution/institution.ts';
 import { interestOf, rounded } from '../interest/accrual.ts';
 import { roundingOn, withBackdated } from '../interest/terms.ts';
+import { carryAfter, type DatedAmount, shiftRecords, shiftsOf } from '../interest/value-shifts.ts';
 import { chargedSoFar, isCharge } from '../loans/charged.ts';
 import { transfersOfRepricing } from '../loans/reprice.ts';
 import { OverdraftHistory, principalOver } from '../overdrafts/history.ts';
+import { bookCharges } from '../overdrafts/interest.ts';
 import type { Overdraft } from '../overdrafts/overdraft.ts';
 import { repriceOverdraft } from '../overdrafts/reprice.ts';
 import { historiesThrough } from '../overdrafts/use.ts';
 import { claimOf } from '../overdrafts/write-off.ts';
-import { carryAfter, type DatedAmount, shiftRecords, shiftsOf } from './shifts.ts';
 
 /** The transfers that correct interest, and how much they give the customer before and as tax. */
 export interface InterestCorrection {

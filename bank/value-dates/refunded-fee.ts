@@ -4,10 +4,10 @@ import { TransferCode } from '../basics/chart.ts';
 import { BankError } from '../basics/error.ts';
 import { findRow } from '../basics/find-row.ts';
 import { dayOfBooking } from '../institution/calendar.ts';
+import type { DatedAmount } from '../interest/value-shifts.ts';
 import type { Loan } from '../loans/loan.ts';
 import { Overdraft } from '../overdrafts/overdraft.ts';
 import { correctBooked } from './credit.ts';
-import type { DatedAmount } from './shifts.ts';
 
 /**
  * Corrects the borrower's overdraft, if there is one, for the fee refund with the order id `id`.

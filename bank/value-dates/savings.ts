@@ -9,10 +9,10 @@ import { balancesSince, readDeposit } from '../deposits/state.ts';
 import { workAlone } from '../deposits/work.ts';
 import type { BankState } from '../institution/institution.ts';
 import type { Movement } from '../interest/accrual.ts';
+import { type DatedAmount, shiftRecords } from '../interest/value-shifts.ts';
 import { chargedIn, neverCharged } from '../loans/charged.ts';
 import { apartFromLimit } from '../overdrafts/limit.ts';
 import type { InterestCorrection } from './overdraft.ts';
-import { type DatedAmount, shiftRecords } from './shifts.ts';
 
 /**
  * Returns the transfers that give a savings account the value dates of `shifts`. They post the

@@ -7,6 +7,7 @@ import { partyInUnit, UNIT_OPTION } from '../cluster/unit-party.ts';
 import { addAccountCommands } from '../ledger/account.ts';
 import { accountIdOf, parseAccount } from '../ledger/account-arg.ts';
 import { addCredit } from './credit.ts';
+import { addImport } from './import-command.ts';
 import {
   forInstitution,
   type InstitutionFlags,
@@ -28,6 +29,7 @@ export function register(program: Command): void {
     .action(close);
   addOverdraft(account);
   addCredit(account);
+  addImport(account);
 }
 
 function open(

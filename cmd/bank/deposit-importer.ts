@@ -1,7 +1,14 @@
 import { BankError, formatDay, importDeposits, type RunningDeposit } from '../../bank/index.ts';
 import { DEPOSITS } from '../../tools/migrate/balances/deposits.ts';
 import { dayField, rateField } from '../cluster/bank-calls.ts';
-import { type Importer, type RowPlan, sumOf } from './importer.ts';
+import {
+  accruedTotal,
+  blockFields,
+  blockTotals,
+  type Importer,
+  type RowPlan,
+  sumOf,
+} from './importer.ts';
 import { plural } from './institutions.ts';
 
 /** The deposit-specific steps of `deposit import`. */
@@ -22,6 +29,9 @@ export const DEPOSIT_IMPORTER: Importer<RunningDeposit, RowPlan> = {
       until: dayField(one.maturity),
       rate: rateField(one.fixedRate),
       variable: one.isVariable,
+      ...{ accruedFraction: one.accruedFraction, posted: one.posted, name: one.name },
+      renewed: one.wasRenewed,
+      blocks: blockFields(one),
     }));
     return client.bank.importDeposits({ ...shared, deposits });
   },
@@ -30,11 +40,13 @@ export const DEPOSIT_IMPORTER: Importer<RunningDeposit, RowPlan> = {
     const fixedSavings = checked.filter(
       ({ item }) => item.maturity === undefined && item.fixedRate !== undefined,
     ).length;
-    const remark = `${plural(fixedSavings, 'deposit')} without a term will have a fixed rate for good; leave it empty for savings that follow their product`;
+    const remark = `${plural(fixedSavings, 'deposit')} without a term will have a fixed rate for good`;
     const totals = [
       ['amount', 'balances', sumOf(checked, ({ item }) => item.amount)],
-      ['accruedInterest', 'interest accrued', sumOf(checked, ({ item }) => item.accrued)],
+      accruedTotal(checked),
     ] as const;
-    return { totals, facts: { fixedSavings }, remarks: fixedSavings > 0 ? [remark] : [] };
+    const { facts, remarks } = blockTotals(checked);
+    if (fixedSavings > 0) remarks.push(remark);
+    return { totals, facts: { fixedSavings, ...facts }, remarks };
   },
 };

@@ -1,12 +1,15 @@
-import type { Command } from 'commander';
+import { type Command, Option } from 'commander';
 import { addValue } from '../../tools/terminal/parse.ts';
 import { withCsvFormat } from '../options/csv.ts';
 import type { ImportFlags } from './import-run.ts';
 import { withInstitution } from './institutions.ts';
 
-/** Adds the subcommand `import` to `parent`, which is `loan` or `deposit`. */
+const BALANCE_COLUMNS = { account: 'balance', loan: 'principal', deposit: 'amount' };
+
+/** Adds the subcommand `import` to `parent`, which is `account`, `loan` or `deposit`. */
 export function addImport(parent: Command): void {
-  const isLoan = parent.name() === 'loan';
+  const noun = parent.name() as keyof typeof BALANCE_COLUMNS;
+  const isLoan = noun === 'loan';
   const byFile = '(default: detected, if the file leaves no doubt)';
   const command = parent
     .command('import <file>')
@@ -14,17 +17,30 @@ export function addImport(parent: Command): void {
       '--against <code>',
       'the account code against which the balances are booked, such as that of a migration account',
     )
-    .option('--product <n>', 'the product of rows that name none')
+    .option(
+      '--product <n>',
+      `the product of ${noun === 'account' ? 'overdrafts' : 'rows'} that name none`,
+    )
     .option(
       '--as-of <date>',
       "the day of the file's figures (default: that on which its import began, or the open day)",
     )
     .option(
       '--column <ours=theirs>',
-      `the file's name for a column, such as ${isLoan ? 'principal' : 'amount'}=Balance; may be repeated`,
+      `the file's name for a column, such as ${BALANCE_COLUMNS[noun]}=Balance; may be repeated`,
       addValue,
     )
-    .option('--ignore-column <names...>', 'leave these columns of the file out');
+    .option('--ignore-column <names...>', 'leave these columns of the file out')
+    .option('--customer-prefix <text>', "letters before every customer's number, such as C");
+  if (isLoan)
+    command.option('--credit-lines', 'the file has credit lines, and no instalment loans');
+  if (noun === 'deposit')
+    command.addOption(
+      new Option(
+        '--savings-rate <whose>',
+        'whether savings with a rate follow their product, or keep it for good',
+      ).choices(['product', 'fixed']),
+    );
   withCsvFormat(command, 'gbk or windows-1250', byFile)
     .option('--minor-units', 'amounts count minor units, such as cents')
     .option(
@@ -34,7 +50,16 @@ export function addImport(parent: Command): void {
   withInstitution(command).action(async (file: string, flags: ImportFlags) => {
     // Loaded lazily, because no other bank command needs the CSV parser.
     const { runImport } = await import('./import-run.ts');
-    if (isLoan) await runImport((await import('./loan-importer.ts')).LOAN_IMPORTER, file, flags);
+    if (flags.creditLines)
+      await runImport(
+        (await import('./credit-line-importer.ts')).CREDIT_LINE_IMPORTER,
+        file,
+        flags,
+      );
+    else if (isLoan)
+      await runImport((await import('./loan-importer.ts')).LOAN_IMPORTER, file, flags);
+    else if (noun === 'account')
+      await runImport((await import('./account-importer.ts')).ACCOUNT_IMPORTER, file, flags);
     else await runImport((await import('./deposit-importer.ts')).DEPOSIT_IMPORTER, file, flags);
   });
 }

@@ -1,11 +1,20 @@
 import { createHash } from 'node:crypto';
 import { batchesOf } from '../../bank/basics/batches.ts';
 import { renamed } from '../../bank/basics/error.ts';
-import { BankError, formatDay, IMPORT_BATCH, parseDay } from '../../bank/index.ts';
+import { hasBlock } from '../../bank/imports/details.ts';
+import {
+  type AccountDetails,
+  BankError,
+  formatDay,
+  IMPORT_BATCH,
+  type Institution,
+  parseDay,
+} from '../../bank/index.ts';
+import type { Grant } from '../../client/index.ts';
 import { type Contract, readContracts } from '../../tools/migrate/balances/contracts.ts';
 import { parseEncoding } from '../../tools/migrate/csv/encodings.ts';
 import { FileError } from '../../tools/migrate/csv/file-error.ts';
-import { MisuseError } from '../../tools/terminal/exit.ts';
+import { FailedError, MisuseError } from '../../tools/terminal/exit.ts';
 import { parseWhole, U32_MAX } from '../../tools/terminal/parse.ts';
 import { ProgressLine } from '../../tools/terminal/progress.ts';
 import { table, toJson } from '../../tools/terminal/show.ts';
@@ -27,12 +36,15 @@ export interface ImportFlags extends InstitutionFlags, CsvFlags {
   readonly asOf?: string;
   readonly column?: readonly string[];
   readonly ignoreColumn?: readonly string[];
+  readonly customerPrefix?: string;
+  readonly savingsRate?: 'product' | 'fixed';
+  readonly creditLines?: true;
   readonly minorUnits?: true;
   readonly dryRun?: true;
 }
 
 /**
- * Imports loans or deposits from a CSV file. Validates every row before it books any, then sends
+ * Imports accounts, loans or deposits from a CSV file. Validates every row before it books any, then sends
  * them to the Bank service in batches. It is idempotent, so it can be rerun after a failure.
  */
 export function runImport<Item extends Contract, Planned extends RowPlan>(
@@ -49,6 +61,8 @@ export function runImport<Item extends Contract, Planned extends RowPlan>(
     product:
       flags.product === undefined ? undefined : parseWhole('--product', flags.product, U32_MAX, 1),
     encoding: parseEncoding(flags.encoding),
+    customerPrefix: flags.customerPrefix,
+    savingsRate: flags.savingsRate,
     decimal: flags.decimal,
     dateOrder: flags.dateOrder,
     isMinorUnits: flags.minorUnits === true,
@@ -65,6 +79,8 @@ export function runImport<Item extends Contract, Planned extends RowPlan>(
     for (const { item } of rows) digest.update(toJson(item));
     const run = { against, key: digest.digest('hex') };
     const check = await importer.checker(institution, run).catch(withFlagName);
+    if (rows.some(({ item }) => hasBlock(item as AccountDetails)))
+      await assertMayBlock(institution);
     const checked: CheckedRow<Item, Planned>[] = [];
     const batches = batchesOf(rows, IMPORT_BATCH);
     for (const batch of batches) {
@@ -105,6 +121,17 @@ export function runImport<Item extends Contract, Planned extends RowPlan>(
   });
 }
 
+/** Throws unless the caller may set blocks, so that an import doesn't fail at its first blocked row. */
+async function assertMayBlock({ client, ledger }: Institution): Promise<void> {
+  const { name, inForce, grants } = await client.whoami();
+  const covers = (grant: Grant) =>
+    grant.role === 'compliance' && [0, ledger.number].includes(grant.ledger);
+  if (inForce && !grants.some(covers))
+    throw new FailedError(
+      `permission_denied: the file has blocks, and ${name} may not set them; ask an administrator for the role compliance`,
+    );
+}
+
 function columnIn(text: string, columns: readonly string[]): [string, string] {
   const [, ours, theirs] = /^([^=]*)=(.+)$/s.exec(text) ?? [];
   const column = columns.find((one) => one === ours?.replaceAll('-', '_'));
@@ -117,6 +144,8 @@ function columnIn(text: string, columns: readonly string[]): [string, string] {
 function withColumn(error: BankError, names: ReadonlyMap<string, string>): string {
   return renamed(error, (field) => {
     if (field === 'as-of') return '--as-of';
+    if (field === 'name')
+      return `column ${names.get('iban') ?? names.get('deposit_iban') ?? names.get('deposit')}`;
     const column = field.replace('first-due', 'next_due').replaceAll('-', '_');
     return `column ${names.get(column) ?? column}`;
   }).message;

@@ -1,8 +1,18 @@
-// The interface between `runImport` and the importers of loans and of deposits.
+// The interface between `runImport` and the importers of accounts, loans and deposits.
 
-import type { BankError, Day, Institution } from '../../bank/index.ts';
+import { hasBlock } from '../../bank/imports/details.ts';
+import type {
+  AccountDetails,
+  AccruedInterest,
+  BankError,
+  Day,
+  Institution,
+} from '../../bank/index.ts';
+import { accruedOf, exactOf } from '../../bank/interest/accrued.ts';
 import type { BankResponse, EvenkeelClient } from '../../client/index.ts';
 import type { Contract, ContractLayout } from '../../tools/migrate/balances/contracts.ts';
+import { dayField } from '../cluster/bank-calls.ts';
+import { plural } from './institutions.ts';
 
 /** The result of checking one loan or deposit of an import file. */
 export interface RowPlan {
@@ -26,7 +36,7 @@ interface ImportRun {
   readonly key: string;
 }
 
-/** The steps in which importing loans from CSV differs from importing deposits. */
+/** The steps in which the imports from CSV differ. */
 export interface Importer<Item extends Contract, Planned extends RowPlan> {
   readonly layout: ContractLayout<Item>;
   /**
@@ -40,7 +50,9 @@ export interface Importer<Item extends Contract, Planned extends RowPlan> {
     client: EvenkeelClient,
     items: readonly Item[],
     shared: ImportRun & { readonly ledger: number; readonly asOfDay: string },
-  ): Promise<BankResponse<'importLoans' | 'importDeposits'>>;
+  ): Promise<
+    BankResponse<'importLoans' | 'importDeposits' | 'importAccounts' | 'importCreditLines'>
+  >;
   /**
    * Summarizes the checked rows. `totals` are always printed, `facts` only with `--json`, and
    * `remarks` only without it.
@@ -61,4 +73,25 @@ export function sumOf<Row>(
   amountOf: (row: Row) => bigint | undefined,
 ): bigint {
   return rows.reduce((sum, row) => sum + (amountOf(row) ?? 0n), 0n);
+}
+
+/** Returns the total of the rows' accrued interest, rounded down. */
+export function accruedTotal(checked: readonly CheckedRow<AccruedInterest, RowPlan>[]) {
+  const { accrued } = accruedOf(sumOf(checked, ({ item }) => exactOf(item)));
+  return ['accruedInterest', 'interest accrued', accrued] as const;
+}
+
+/** Returns the facts and remarks on how many rows are blocked. */
+export function blockTotals(checked: readonly CheckedRow<AccountDetails, RowPlan>[]) {
+  const blocked = checked.filter(({ item }) => hasBlock(item)).length;
+  const remarks = blocked > 0 ? [`${plural(blocked, 'account')} will be blocked`] : [];
+  return { facts: { blocked }, remarks };
+}
+
+/** Returns a row's blocks as the service takes them. */
+export function blockFields(details: AccountDetails) {
+  const { blocked: sides, blockedAmount: amount, blockReason: reason, blockedUntil } = details;
+  return hasBlock(details)
+    ? { sides, amount, reason, untilDay: dayField(blockedUntil) }
+    : undefined;
 }

@@ -34,11 +34,13 @@ export const LOAN_IMPORTER: Importer<RunningLoan, ImportPlan> = {
       return {
         ...{ ...shared, borrower: party, loan: number, product },
         ...{ principal, count, instalment, balloon, arrears, arrearsInterest, fees },
+        ...{ accrued: loan.accrued, accruedFraction: loan.accruedFraction },
         rate: rateField(fixedRate),
         margin: rateField(loan.margin),
         every: formatEvery(loan),
         equalPrincipal: loan.method === 'equal-principal',
         dueDay: loan.dayOfMonth,
+        sizedOver: loan.sizedOver,
         nextDueDay: formatDay(nextDue),
         interestFromDay: dayField(loan.interestFrom),
         arrearsSinceDay: dayField(loan.arrearsSince),
@@ -90,5 +92,6 @@ export const LOAN_IMPORTER: Importer<RunningLoan, ImportPlan> = {
 function differs({ item, plan: { next, last } }: CheckedRow<RunningLoan, ImportPlan>): boolean {
   const { instalment, balloon = 0n } = item;
   if (!instalment) return false;
-  return next !== instalment || (last - balloon - instalment) * LAST_TOLERANCE > instalment;
+  const isLastLarge = (last - balloon - instalment) * LAST_TOLERANCE > instalment;
+  return next !== instalment || (isLastLarge && !item.sizedOver);
 }

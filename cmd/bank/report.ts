@@ -23,6 +23,7 @@ import {
   withInstitution,
 } from './institutions.ts';
 import { addJournal } from './journal.ts';
+import { addMonthEnd } from './month-end.ts';
 
 interface PeriodFlags extends InstitutionFlags {
   readonly from?: string;
@@ -64,6 +65,7 @@ export function register(program: Command): void {
     });
   });
   addJournal(report);
+  addMonthEnd(report);
   withInstitution(report.command('loan-book')).action((flags: InstitutionFlags) =>
     forInstitution(flags, (institution) => showLoanBook(institution, flags)),
   );

@@ -45,6 +45,11 @@ export const LEDGER_HELP: Readonly<Record<string, HelpText>> = {
     'account overdraft 7 500 --product 3',
     'account overdraft 7',
   ],
+  'account import': [
+    'bring current accounts from another system',
+    'Read current accounts from a CSV file with the columns customer and balance, and optionally iban, limit, accrued and blocked. docs/reference/imports.md lists the others. The whole file is checked before anything is booked, and repeating the command completes an interrupted import.',
+    'account import accounts.csv --against 2990 --dry-run',
+  ],
   'account credit': [
     'credit an account as of an earlier day',
     "Credit a current or savings account as of an earlier day, as for the refund of an unauthorised debit. The difference in interest and tax is booked today, so the customer stands as if the money had come on that day. With --transfer, do the same for a credit that is already booked. 'evenkeel day status' lists those with an earlier value day.",
@@ -374,6 +379,11 @@ export const LEDGER_HELP: Readonly<Record<string, HelpText>> = {
     'show the loans by days past due',
     'Count the loans, their principal and what is due by days past due, as they stand now, and those that are written off.',
     'report loan-book',
+  ],
+  'report month-end': [
+    'list all accounts, loans and deposits of a closed day',
+    "List each current account, loan and deposit at the end of a closed day, by default the last, with its balance, accrued interest, rate, maturity and days past due. Without --csv or --json it shows only the totals beside that day's balance sheet. The exit code is 1 if they differ.",
+    'report month-end 2026-01-31 --csv > january.csv',
   ],
   'report profit-and-loss': [
     'show income and expenses of closed days',

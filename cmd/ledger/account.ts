@@ -1,5 +1,6 @@
 import type { Command } from 'commander';
 import { inParallel } from '../../bank/basics/in-parallel.ts';
+import { lendersOf, limitFields } from '../../bank/statements/limits.ts';
 import {
   type Account,
   AccountFlag,
@@ -9,7 +10,6 @@ import {
   spreadAccountId,
 } from '../../client/index.ts';
 import { lookUpConsistent } from '../../tools/statements/consistent-accounts.ts';
-import { lendersOf, limitFields } from '../../tools/statements/limits.ts';
 import { FailedError, MisuseError } from '../../tools/terminal/exit.ts';
 import { formatId, parseId, parseLedger, parseWhole } from '../../tools/terminal/parse.ts';
 import { amountText, balanceLines, printOut, toJson } from '../../tools/terminal/show.ts';

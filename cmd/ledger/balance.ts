@@ -1,8 +1,8 @@
 import { type Command, Option } from 'commander';
 import { parseDay } from '../../bank/index.ts';
+import { lendersOf, limitFields } from '../../bank/statements/limits.ts';
 import { balancesOn } from '../../bank/statements/periods.ts';
 import { availableOf, ClientError, type EvenkeelClient } from '../../client/index.ts';
-import { lendersOf, limitFields } from '../../tools/statements/limits.ts';
 import { formatId } from '../../tools/terminal/parse.ts';
 import { amountText, balanceLines, toJson } from '../../tools/terminal/show.ts';
 import { parseTimestamp } from '../../tools/terminal/time.ts';

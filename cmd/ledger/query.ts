@@ -1,5 +1,6 @@
 import type { Command } from 'commander';
 import { inChunks } from '../../bank/statements/chunks.ts';
+import { lendersOf, limitFields } from '../../bank/statements/limits.ts';
 import type {
   Account,
   AccountQuery,
@@ -10,7 +11,6 @@ import type {
 } from '../../client/index.ts';
 import { ArchivedError } from '../../client/index.ts';
 import { rereadConsistent } from '../../tools/statements/consistent-accounts.ts';
-import { lendersOf, limitFields } from '../../tools/statements/limits.ts';
 import { notedRows } from '../../tools/statements/noted-rows.ts';
 import { MisuseError } from '../../tools/terminal/exit.ts';
 import { noteLine } from '../../tools/terminal/note.ts';

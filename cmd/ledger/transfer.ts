@@ -1,4 +1,5 @@
 import type { Command } from 'commander';
+import { lendersOf } from '../../bank/statements/limits.ts';
 import {
   AMOUNT_ALL,
   type Balances,
@@ -12,7 +13,6 @@ import {
   type TransferResult,
   voidOf,
 } from '../../client/index.ts';
-import { lendersOf } from '../../tools/statements/limits.ts';
 import { readableIn } from '../../tools/statements/readable.ts';
 import { FailedError, MisuseError } from '../../tools/terminal/exit.ts';
 import {

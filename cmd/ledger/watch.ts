@@ -1,4 +1,5 @@
 import type { Command } from 'commander';
+import { lendersOf } from '../../bank/statements/limits.ts';
 import {
   type Balances,
   type EvenkeelClient,
@@ -9,7 +10,6 @@ import {
   TransferFlag,
 } from '../../client/index.ts';
 import { NS_PER_MS } from '../../proto/time.ts';
-import { lendersOf } from '../../tools/statements/limits.ts';
 import { interruptible } from '../../tools/terminal/interrupt.ts';
 import { noteLine } from '../../tools/terminal/note.ts';
 import { printing, printLine } from '../../tools/terminal/output.ts';

@@ -278,7 +278,7 @@ export const TransferCode = {
    */
   limitCut: 54,
   /**
-   * Transfer of 0 that stores a part of a correction of value dates. value-dates/shifts.ts has the
+   * Transfer of 0 that stores a part of a correction of value dates. interest/value-shifts.ts has the
    * layout.
    */
   valueShift: 55,
@@ -311,6 +311,11 @@ export const TransferCode = {
    * the value day.
    */
   depositImported: 67,
+  /**
+   * Books the balance of a current account that is imported from another system. `userData128` is a
+   * hash of its row, and `userData32` the day as of which it counts.
+   */
+  accountImported: 68,
   // The rest are control records. control-records/entries.ts has the layout of each.
   opening: 9001,
   timeZone: 9002,

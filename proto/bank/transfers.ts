@@ -40,7 +40,7 @@ const { LINKED, NOTED, BALANCING_DEBIT, OVERDRAWING } = TransferFlag;
 const { current } = BorrowerCode;
 const { cash, interestIncome, feeIncome } = OwnCode;
 const { recoveries } = LaterOwnCode;
-const { deposit } = IdEnd;
+const { deposit, migration } = IdEnd;
 
 /**
  * Codes of the transfer from cash to the current account with which a credit line's repayment,
@@ -75,6 +75,13 @@ const OPEN_FORMS = new Map<number, readonly Form[]>([
   [
     TransferCode.accountPaidOut,
     [[current, null, (one) => flagsOf(one) === LINKED && one.userData128 === one.debitAccountId]],
+  ],
+  [
+    TransferCode.accountImported,
+    [
+      [migration, current, () => true],
+      [current, migration, () => true],
+    ],
   ],
   [TransferCode.deposited, [[current, deposit, (one) => isOfDeposit(one, 0, LINKED)]]],
   [TransferCode.penalty, [[deposit, feeIncome, (one) => isOfDeposit(one, LINKED)]]],

@@ -33,8 +33,8 @@ export class Customer {
   wentOut = 0n;
   refunded = 0n;
   waived = 0n;
-  /** The own money on the current account at the end of the last closed day. */
-  balance = 0n;
+  /** The own money on the current account at the end of each closed day. */
+  readonly balances: bigint[] = [];
   /** The sums of what was overdrawn at the end of each day, without a garnishment and with it. */
   readonly overdrawn = { least: 0n, most: 0n };
   garnishment: NewTransfer | null = null;
@@ -94,6 +94,12 @@ export class Customer {
     if (this.garnishment !== null) return false;
     const { balance, limit } = await overdraftOf(this.institution, this.party);
     return balance + limit >= 0n;
+  }
+
+  /** Counts the last closed days in a row, up to `most`, that ended beyond this limit. */
+  daysBeyond(limit: bigint, most: number): number {
+    const within = this.balances.findLastIndex((balance) => balance + limit >= 0n);
+    return Math.min(most, this.balances.length - 1 - within);
   }
 
   async garnish(amount: bigint): Promise<void> {

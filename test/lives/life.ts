@@ -25,7 +25,8 @@ import { type Concession, DAYS, type Mistake, type Plan } from './plan.ts';
 
 const note = { text: 'Agreed by telephone' };
 /** An order is tried whether or not the loan can take it. */
-const NOTHING_TO_DO = /^(loan_ended|nothing_owed|more_than_paid|arrears: nothing is overdue)/;
+const NOTHING_TO_DO =
+  /^(loan_ended|nothing_owed|more_than_paid|in_arrears|arrears: nothing is overdue)/;
 
 export class Life {
   readonly plan: Plan;
@@ -66,6 +67,7 @@ export class Life {
     if (day === DAYS) return this.#leave();
     await this.#spend();
     await this.#garnish();
+    await this.#cutLimit();
     if (day === plan.deposit.closedOn) await this.#both((one) => one.closeDeposit(this.#same));
     await this.#payInstalments();
     if (day === plan.prepayment?.day) await this.#prepay(plan.prepayment.percent);
@@ -122,6 +124,28 @@ export class Life {
       await this.#both(async (one) =>
         this.#same('the creditor gets what was blocked', await one.payCreditor(this.#kept), true),
       );
+  }
+
+  async #cutLimit(): Promise<void> {
+    const { cut, limit } = this.plan;
+    if (cut === null || this.#day < cut.day) return;
+    const { institution, party } = this.own;
+    const lower = (limit * cut.percent) / 100n;
+    if (this.#day === cut.day)
+      await this.#both((one) => setOverdraft(institution, { party: one.party, limit: lower }));
+    const { balance, daysPastDue } = await overdraftOf(institution, party);
+    const isOver = balance + lower < 0n;
+    if (isOver)
+      this.#same('nothing is spent beyond a cut limit', await this.own.transfer(-1n), false);
+    // The account may have been beyond its limit before the cut, or have left it and come back in a day.
+    const [least, most] = isOver
+      ? [this.own.daysBeyond(lower, this.#day - cut.day), this.#day]
+      : [0, 0];
+    this.#same(
+      'an account is past due while it is beyond its limit',
+      daysPastDue,
+      Math.min(most, Math.max(least, daysPastDue)),
+    );
   }
 
   async #payInstalments(): Promise<void> {
@@ -249,7 +273,7 @@ async function grant(customer: Customer, what: Concession): Promise<unknown> {
 async function err(
   customer: Customer,
   mistake: Mistake,
-  { limit, deposit }: Plan,
+  { deposit }: Plan,
   payOff: bigint,
 ): Promise<(() => Promise<unknown>) | null> {
   const { institution, party, loan } = customer;
@@ -257,8 +281,7 @@ async function err(
   const undo = () => undoOrder(loan, { id: id(), orderId });
   if ('terms' in mistake) await changeLoan(loan, { ...mistake.terms, id: orderId });
   else if (mistake.order === 'limit') {
-    // A limit that interest has passed can't be set again, as the manual says.
-    if (!(await customer.isFree())) return null;
+    const { limit } = await overdraftOf(institution, party);
     await setOverdraft(institution, { party, limit: 2n * limit });
     return () => setOverdraft(institution, { party, limit });
   } else if (mistake.order === 'deposit') {

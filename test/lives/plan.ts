@@ -134,6 +134,8 @@ export function planOf(seed: number) {
           },
       undoneAfter: random.pick([0, 1, 3]),
     },
+    /** The bank lowers the limit to this share of it, whatever is used. */
+    cut: random.oneIn(2) ? { day: day(), percent: random.pick([0n, 0n, 10n, 60n]) } : null,
   };
 }
 

@@ -49,6 +49,8 @@ const LOGGED_FIELDS = new Map<DescMethod, readonly string[]>([
     Bank.method.importDeposits,
     ['customer', 'deposit', 'product', 'until', 'rate', 'variable', 'renew', 'dryRun', 'asOfDay'],
   ],
+  [Bank.method.importAccounts, ['customer', 'product', 'dryRun', 'asOfDay']],
+  [Bank.method.importCreditLines, ['borrower', 'loan', 'product', 'margin', 'dryRun', 'asOfDay']],
   [Bank.method.openInstitution, ['ledger', 'backdate']],
   [Bank.method.workDays, ['ledger']],
   [Bank.method.closeDay, ['ledger', 'day', 'withMissed']],
@@ -106,15 +108,15 @@ export function detailsOfBankCall(method: DescMethod, request: Buffer): string[]
   const names = LOGGED_FIELDS.get(method);
   if (names === undefined) return [];
   checkListLength(method, request);
-  let fields: { readonly ledger?: number } & Partial<Record<'loans' | 'deposits', object[]>>;
+  let fields: { readonly ledger?: number } & Partial<Record<string, object[]>>;
   try {
     const message = fromBinary(method.input, request, { readUnknownFields: false });
     fields = toJson(method.input, message) as object;
   } catch {
     throw invalid(`the request is no valid ${method.input.name}`);
   }
-  const { ledger, loans, deposits, ...shared } = fields;
-  const [list, items] = loans ? ['loans', loans] : ['deposits', deposits];
+  const list = importedListOf(method)?.name ?? '';
+  const { ledger, [list]: items, ...shared } = fields;
   if (items === undefined) return [JSON.stringify(loggable(fields, names))];
   return Array.from({ length: Math.ceil(items.length / LOANS_PER_LINE) }, (_, i) => {
     const some = items.slice(i * LOANS_PER_LINE, (i + 1) * LOANS_PER_LINE);
@@ -127,8 +129,8 @@ export function detailsOfBankCall(method: DescMethod, request: Buffer): string[]
  * Throws if an import has too many loans or deposits, counting them without decoding them. The
  * request's protobuf tags must have been validated, as `ledgerOf` does.
  */
-function checkListLength({ input }: DescMethod, request: Buffer): void {
-  const list = input.field.loans ?? input.field.deposits;
+function checkListLength(method: DescMethod, request: Buffer): void {
+  const list = importedListOf(method);
   if (list === undefined) return;
   let count = 0;
   for (const reader = new BinaryReader(request); reader.pos < reader.len; ) {
@@ -140,6 +142,10 @@ function checkListLength({ input }: DescMethod, request: Buffer): void {
     throw invalid(
       `${list.name}: ${count}, at most ${IMPORT_LOANS_MAX}; send them in several calls`,
     );
+}
+
+function importedListOf({ input: { field } }: DescMethod) {
+  return field.loans ?? field.deposits ?? field.accounts;
 }
 
 function loggable(fields: object, names: readonly string[]): object {

@@ -51,6 +51,8 @@ const TABLE = `
   Bank/ImportLoan              .      .     .      x      .        .       .             .      x      .
   Bank/ImportLoans             .      .     .      x      .        .       .             .      x      .
   Bank/ImportDeposits          .      .     .      x      .        .       .             .      x      .
+  Bank/ImportAccounts          .      .     .      x      .        .       .             .      x      .
+  Bank/ImportCreditLines       .      .     .      x      .        .       .             .      x      .
   Bank/WorkDays                .      .     .      x      .        .       .             .      x      .
   Bank/OpenInstitution         .      .     .      x      .        .       .             .      x      .
   Bank/CloseDay                .      .     .      x      .        .       .             .      x      .
@@ -60,6 +62,7 @@ const TABLE = `
   Bank/PreviewChange           .      .     x      .      .        .       .             .      x      .
   Bank/PreviewSchedule         .      .     x      .      .        .       .             .      x      .
   Bank/GetLoanBook             .      .     x      .      .        .       .             .      x      .
+  Bank/ListPositions           .      .     x      .      .        .       .             .      x      .
   Bank/ListInstitutions        .      .     x      .      .        .       .             .      x      .
   Bank/GetInstitution          .      .     x      .      .        .       .             .      x      .
   Bank/GetDay                  .      .     x      .      .        .       .             .      x      .

@@ -80,6 +80,8 @@ const RULES: ReadonlyMap<string, CallRule> = new Map([
     importLoan: ['lender', 'writer'],
     importLoans: ['lender', 'writer'],
     importDeposits: ['lender', 'writer'],
+    importAccounts: ['lender', 'writer'],
+    importCreditLines: ['lender', 'writer'],
     // Also requires the role operator.
     openInstitution: ['lender', 'writer'],
     closeDay: ['lender', 'writer'],
@@ -94,6 +96,7 @@ const RULES: ReadonlyMap<string, CallRule> = new Map([
     previewChange: ['lender', 'reader'],
     previewSchedule: ['lender', 'reader'],
     getLoanBook: ['lender', 'reader'],
+    listPositions: ['lender', 'reader'],
     listInstitutions: ['lender', 'reader'],
     getInstitution: ['lender', 'reader'],
     getDay: ['lender', 'reader'],

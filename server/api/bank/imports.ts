@@ -1,19 +1,31 @@
 import { renamed, requestField } from '../../../bank/basics/error.ts';
 import {
+  type AccountDetails,
   BankError,
   formatDay,
+  type ImportOptions,
+  type Institution,
+  importAccounts,
+  importCreditLines,
   importDeposits,
   LoanImport,
   parseDay,
   parseEvery,
+  parseName,
   parseRate,
   type Renewal,
+  type RunningAccount,
   type RunningDeposit,
+  type RunningLine,
   type RunningLoan,
 } from '../../../bank/index.ts';
 import {
   BankStatus,
+  type ImportAccountRequest,
+  type ImportCreditLineRequest,
   type ImportDepositRequest,
+  type ImportDepositsRequest,
+  type ImportedBlocks,
   type ImportLoanRequest,
 } from '../../../proto/evenkeel/v1/bank_pb.ts';
 import { invalid } from '../../core/codec/reader.ts';
@@ -27,8 +39,13 @@ import {
   statusOfWrite,
 } from './fields.ts';
 
+interface Contract {
+  readonly party: bigint;
+  readonly number?: number;
+}
+
 /**
- * Handlers of the Bank service's RPCs that import running loans and deposits from another system.
+ * Handlers of the Bank service's RPCs that import accounts, loans and deposits from another system.
  */
 export const IMPORT_CALLS = {
   async importLoan(request, context) {
@@ -49,25 +66,77 @@ export const IMPORT_CALLS = {
     return withStatus(await importAll(loans, context, (i) => `loans[${i}].`, key || undefined));
   },
 
-  async importDeposits({ deposits: requests, against, key, asOfDay, dryRun }, context) {
-    if (requests.length === 0) throw invalid('deposits: missing; give at least one');
-    const prefixOf = (i: number) => `deposits[${i}].`;
-    const asOf = dayIn('as_of_day', asOfDay);
-    const deposits = requests.map((one, i) => ({ ...runningDepositIn(one, prefixOf(i)), asOf }));
-    assertOnce('deposit', deposits, prefixOf);
-    const institution = await context.institution();
-    const run = async (isDryRun: boolean) => {
-      const options = { against, key: key || undefined, isDryRun };
-      return withoutRefusal(await importDeposits(institution, deposits, options), prefixOf);
-    };
-    const checked = await run(true);
-    const results = (dryRun ? checked : await run(false)).map((one) => ({
-      status: dryRun ? BankStatus.OK : statusOfWrite(one),
-      accountId: `${one.deposit.account('principal')}`,
-    }));
-    return withStatus(results);
+  async importDeposits(request, context) {
+    const rows = rowsIn('deposit', request.deposits, runningDepositIn);
+    const results = await checkAndBook('deposits', rows, importDeposits, request, context);
+    return withStatus(
+      results.map(({ status, deposit }) => ({
+        status,
+        accountId: `${deposit.account('principal')}`,
+      })),
+    );
+  },
+
+  async importAccounts(request, context) {
+    const rows = rowsIn('account', request.accounts, runningAccountIn);
+    const results = await checkAndBook('accounts', rows, importAccounts, request, context);
+    return withStatus(
+      results.map(({ status, accountId }) => ({ status, accountId: `${accountId}` })),
+    );
+  },
+
+  async importCreditLines(request, context) {
+    const rows = rowsIn('loan', request.loans, runningLineIn);
+    const results = await checkAndBook('loans', rows, importCreditLines, request, context);
+    return withStatus(results.map(({ status }) => ({ status })));
   },
 } satisfies Partial<BankHandlers>;
+
+/** Parses a call's list, whose name is the plural of `noun`. */
+function rowsIn<Request, Row extends Contract>(
+  noun: string,
+  requests: readonly Request[],
+  parse: (request: Request, prefix: string) => Row,
+): Row[] {
+  if (requests.length === 0) throw invalid(`${noun}s: missing; give at least one`);
+  const prefixOf = (i: number) => `${noun}s[${i}].`;
+  const rows = requests.map((one, i) => parse(one, prefixOf(i)));
+  assertOnce(noun, rows, prefixOf);
+  return rows;
+}
+
+/** Validates all rows of the call's `list`, and only then books any. */
+async function checkAndBook<Row, Result extends { readonly isNew: boolean }>(
+  list: string,
+  rows: readonly Row[],
+  importRows: (
+    institution: Institution,
+    rows: readonly Row[],
+    options: ImportOptions,
+  ) => Promise<(Result | BankError)[]>,
+  {
+    against,
+    key,
+    asOfDay,
+    dryRun,
+  }: Pick<ImportDepositsRequest, 'against' | 'key' | 'asOfDay' | 'dryRun'>,
+  context: BankContext,
+): Promise<(Result & { status: BankStatus })[]> {
+  const asOf = dayIn('as_of_day', asOfDay);
+  const dated = rows.map((row) => ({ ...row, asOf }));
+  const institution = await context.institution();
+  const run = async (isDryRun: boolean) => {
+    const results = await importRows(institution, dated, {
+      against,
+      key: key || undefined,
+      isDryRun,
+    });
+    return withoutRefusal(results, (i) => `${list}[${i}].`);
+  };
+  const checked = await run(true);
+  if (dryRun) return checked.map((one) => ({ ...one, status: BankStatus.OK }));
+  return (await run(false)).map((one) => ({ ...one, status: statusOfWrite(one) }));
+}
 
 /**
  * Validates all loans of an import, and only then books any. `prefixOf` returns the prefix for a
@@ -96,7 +165,7 @@ async function importAll(
 
 function assertOnce(
   noun: string,
-  contracts: readonly (RunningLoan | RunningDeposit)[],
+  contracts: readonly Contract[],
   prefixOf: (i: number) => string,
 ): void {
   const names = new Set<string>();
@@ -126,15 +195,66 @@ function runningDepositIn(request: ImportDepositRequest, prefix: string): Runnin
     party: partyIn(`${prefix}customer`, request.customer),
     number: request.deposit,
     product: request.product,
-    amount: numberIn(`${prefix}amount`, request.amount),
-    start: parseDay(`${prefix}start_day`, request.startDay),
+    amount: signedIn(`${prefix}amount`, request.amount),
+    start: parseDay(`${prefix}start_day`, request.startDay, true),
     maturity: dayIn(`${prefix}until`, request.until),
     fixedRate: request.rate === '' ? undefined : parseRate(`${prefix}rate`, request.rate),
     isVariable: request.variable,
     renew: (request.renew || undefined) as Renewal | undefined,
     accrued: optionalNumberIn(`${prefix}accrued`, request.accrued),
+    accruedFraction: request.accruedFraction,
     principal: optionalNumberIn(`${prefix}principal`, request.principal),
+    posted: optionalNumberIn(`${prefix}posted`, request.posted),
+    wasRenewed: request.renewed,
+    ...detailsIn(request, prefix),
   };
+}
+
+function runningAccountIn(request: ImportAccountRequest, prefix: string): RunningAccount {
+  return {
+    party: partyIn(`${prefix}customer`, request.customer),
+    balance: signedIn(`${prefix}balance`, request.balance),
+    limit: optionalNumberIn(`${prefix}limit`, request.limit),
+    product: request.product || undefined,
+    accrued: optionalNumberIn(`${prefix}accrued`, request.accrued),
+    accruedFraction: request.accruedFraction,
+    arrearsSince: dayIn(`${prefix}arrears_since_day`, request.arrearsSinceDay),
+    ...detailsIn(request, prefix),
+  };
+}
+
+function runningLineIn(request: ImportCreditLineRequest, prefix: string): RunningLine {
+  return {
+    party: partyIn(`${prefix}borrower`, request.borrower),
+    number: request.loan,
+    product: request.product,
+    limit: numberIn(`${prefix}limit`, request.limit),
+    margin: parseRate(`${prefix}margin`, request.margin || '0%'),
+    dueDate: request.dueDay,
+    principal: numberIn(`${prefix}principal`, request.principal),
+    accrued: signedIn(`${prefix}accrued`, request.accrued || '0'),
+    accruedFraction: request.accruedFraction,
+    arrears: optionalNumberIn(`${prefix}arrears`, request.arrears),
+    arrearsSince: dayIn(`${prefix}arrears_since_day`, request.arrearsSinceDay),
+    fees: optionalNumberIn(`${prefix}fees`, request.fees),
+  };
+}
+
+function detailsIn(
+  { name, blocks }: { readonly name: string; readonly blocks?: ImportedBlocks | undefined },
+  prefix: string,
+): AccountDetails {
+  return {
+    name: name === '' ? undefined : parseName(`${prefix}name`, name),
+    blocked: (blocks?.sides || undefined) as AccountDetails['blocked'],
+    blockedAmount: optionalNumberIn(`${prefix}blocks.amount`, blocks?.amount ?? ''),
+    blockReason: blocks?.reason || undefined,
+    blockedUntil: dayIn(`${prefix}blocks.until_day`, blocks?.untilDay ?? ''),
+  };
+}
+
+function signedIn(field: string, text: string): bigint {
+  return text.startsWith('-') ? -numberIn(field, text.slice(1)) : numberIn(field, text);
 }
 
 function runningLoanIn(request: ImportLoanRequest, prefix: string): RunningLoan {
@@ -156,7 +276,12 @@ function runningLoanIn(request: ImportLoanRequest, prefix: string): RunningLoan 
     ...(rate !== '' && { fixedRate: parseRate(`${prefix}rate`, rate) }),
     ...(margin !== '' && { margin: parseRate(`${prefix}margin`, margin) }),
     ...(asOfDay !== '' && { asOf: parseDay(`${prefix}as_of_day`, asOfDay) }),
+    ...(request.accrued !== '' && {
+      accrued: amount('accrued', request.accrued),
+      accruedFraction: request.accruedFraction,
+    }),
     ...(count > 0 && { count }),
+    ...(request.sizedOver > 0 && { sizedOver: request.sizedOver }),
     ...(dueDay > 0 && { dayOfMonth: dueDay }),
     ...(interestFromDay !== '' && {
       interestFrom: parseDay(`${prefix}interest_from_day`, interestFromDay),

@@ -2,8 +2,10 @@ import {
   formatDay,
   formatRate,
   type Loan,
+  listPositions,
   loanBook,
   loansOf,
+  type Position,
   parseDay,
   parseDayCount,
   parseRate,
@@ -81,6 +83,22 @@ export const LOAN_READS = {
     }
   },
 
+  async listPositions({ day, pageToken }, context) {
+    const page = await listPositions(await context.institution(), {
+      day: dayIn('day', day),
+      pageToken,
+    });
+    return {
+      day: formatDay(page.day),
+      positions: page.positions.map(positionMessage),
+      nextPageToken: page.nextPageToken ?? '',
+      totals: page.totals.map(({ code, listed, adjustment, balanceSheet }) => ({
+        ...{ code, listed: `${listed}` },
+        ...{ adjustment: `${adjustment}`, balanceSheet: `${balanceSheet}` },
+      })),
+    };
+  },
+
   async getLoanBook(_, context) {
     const { day, bands, writtenOff } = await loanBook(await context.institution());
     return {
@@ -96,6 +114,22 @@ export const LOAN_READS = {
     };
   },
 } satisfies Partial<BankHandlers>;
+
+function positionMessage(position: Position) {
+  const { kind, number, name = '', product = 0, rate, maturity, daysPastDue } = position;
+  return {
+    ...{ kind, number, name, product, daysPastDue },
+    customer: `${position.party}`,
+    accountId: `${position.accountId}`,
+    balance: `${position.balance}`,
+    interestDue: `${position.interestDue}`,
+    fees: `${position.fees}`,
+    accrued: `${position.accrued}`,
+    limit: `${position.limit}`,
+    rate: rate === undefined ? '' : formatRate(rate),
+    maturityDay: maturity === undefined ? '' : formatDay(maturity),
+  };
+}
 
 function loanMessage(loan: Loan, standing: Standing) {
   const { contract } = loan;

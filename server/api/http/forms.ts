@@ -64,6 +64,10 @@ const REQUIRED = [
   'ImportLoanRequest.next_due_day',
   'ImportDepositsRequest.against',
   ...['deposit', 'product', 'start_day'].map((name) => `ImportDepositRequest.${name}`),
+  'ImportAccountsRequest.against',
+  'ImportAccountRequest.balance',
+  'ImportCreditLinesRequest.against',
+  ...['product', 'due_day'].map((name) => `ImportCreditLineRequest.${name}`),
   'OpenInstitutionRequest.file',
 ];
 
@@ -71,14 +75,19 @@ const FURTHER_AMOUNTS = [
   'ScheduleTerms.balloon',
   'ImportDepositRequest.accrued',
   'ImportDepositRequest.principal',
+  'ImportDepositRequest.posted',
+  'ImportedBlocks.amount',
+  ...['limit', 'accrued'].map((name) => `ImportAccountRequest.${name}`),
+  ...['arrears', 'fees'].map((name) => `ImportCreditLineRequest.${name}`),
   ...['fee', 'instalment_fee', 'final_fee'].map((name) => `PreviewScheduleRequest.${name}`),
-  ...['instalment', 'balloon', 'arrears', 'arrears_interest', 'fees'].map(
+  ...['instalment', 'balloon', 'arrears', 'arrears_interest', 'fees', 'accrued'].map(
     (name) => `ImportLoanRequest.${name}`,
   ),
 ];
 const SCHEDULE_AMOUNTS = [
   'ScheduleTerms.principal',
   'ImportLoanRequest.principal',
+  'ImportCreditLineRequest.principal',
   ...FURTHER_AMOUNTS,
 ];
 /** Ids and amounts in requests to the service Bank that are optional. All others are required. */

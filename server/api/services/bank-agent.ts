@@ -45,7 +45,9 @@ export class BankAgent extends Caller {
       throw this.#denied('any ledger');
     const roles: Role[] = isWrite(this.rule) ? ['reader', 'writer', 'lender'] : ['reader'];
     const grants = this.ledgers.flatMap((one) =>
-      roles.map((role) => ({ ...unlimitedGrant(principal.name, role), ledger: one })),
+      [...roles, ...(mayImportBlocks(own, one, this.rule) ? ['compliance' as const] : [])].map(
+        (role) => ({ ...unlimitedGrant(principal.name, role), ledger: one }),
+      ),
     );
     const { transfersPerSecond } = own;
     this.#rights = own === ALL_RIGHTS ? own : { ...rightsOf(grants), transfersPerSecond };
@@ -100,6 +102,11 @@ export class RelayedAgent extends Caller {
   override rights(): Rights {
     return this.#rights;
   }
+}
+
+/** Whether the call is an import, whose blocks the caller's own role `compliance` covers. */
+function mayImportBlocks(rights: Rights, ledger: number, { call }: CallRule): boolean {
+  return call.startsWith('Bank/Import') && holdsWhole(rights, 'compliance', ledger);
 }
 
 /** Whether a method of the service Bank may book transfers. */

@@ -54,6 +54,8 @@ const RELAY_MS_MAX = 60_000;
 const LARGER_REQUESTS = new Map<DescMethod, number>([
   [Bank.method.importLoans, IMPORT_REQUEST_BYTES_MAX],
   [Bank.method.importDeposits, IMPORT_REQUEST_BYTES_MAX],
+  [Bank.method.importAccounts, IMPORT_REQUEST_BYTES_MAX],
+  [Bank.method.importCreditLines, IMPORT_REQUEST_BYTES_MAX],
   [Bank.method.openInstitution, OPENING_REQUEST_BYTES_MAX],
 ]);
 

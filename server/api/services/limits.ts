@@ -142,10 +142,10 @@ export const BANK_CALLS_MAX = 1_024;
  */
 export const BANK_REQUEST_BYTES_MAX = 64 << 10;
 /**
- * Maximum size of an ImportLoans or ImportDeposits request: 512 loans of at most about 450 bytes
- * each.
+ * Maximum size of a request that imports a batch: 512 rows of at most about 450 bytes each, and as many
+ * for the reason of a block.
  */
-export const IMPORT_REQUEST_BYTES_MAX = 256 << 10;
+export const IMPORT_REQUEST_BYTES_MAX = 512 << 10;
 /**
  * Maximum size of an OpenInstitution request: the largest file that commands read, plus the other
  * fields.

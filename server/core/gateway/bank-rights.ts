@@ -8,7 +8,7 @@ import { AccountWord, RECORD_WORDS, TransferFlag, TransferWord } from '../../../
 import { omitsAccount } from '../../../ledger/provisional-refusal.ts';
 import { copy, isZero, toBigInt } from '../../../ledger/u128.ts';
 import { readU64 } from '../../../ledger/words.ts';
-import { OverdraftCode, OwnCode, TransferCode } from '../../../proto/bank/codes.ts';
+import { IdEnd, OverdraftCode, OwnCode, TransferCode } from '../../../proto/bank/codes.ts';
 import {
   bankCodeOf,
   hasBankTag,
@@ -70,8 +70,8 @@ export function isBarredTransfer(rights: Rights, records: Uint32Array, at: numbe
 
 /**
  * Whether the transfer debits a customer's account for overdraft interest, a change of its
- * overdraft limit or a payment on the customer's loan, and the caller has the role `lender`. Such a debit may exceed the account's
- * limit without the role `overdrawer`.
+ * overdraft limit, a payment on the customer's loan or an imported debt, and the caller has the role
+ * `lender`. Such a debit may exceed the account's limit without the role `overdrawer`.
  */
 export function isLendersDebit({ lends }: Rights, records: Uint32Array, at: number): boolean {
   const {
@@ -84,7 +84,10 @@ export function isLendersDebit({ lends }: Rights, records: Uint32Array, at: numb
     hasIdEnd(credit, OverdraftCode.overdraftInterest) ||
     (code === TransferCode.payment && isReservedId(credit));
   const isOwn = credit === limitAccountId(debit) || (paysDebt && credit >> 64n === debit >> 64n);
-  return isOwn && lends.touches(ledger);
+  const isImport =
+    (code === TransferCode.accountImported && hasIdEnd(credit, IdEnd.migration)) ||
+    (code === TransferCode.depositImported && hasIdEnd(credit, IdEnd.interest));
+  return (isOwn || isImport) && lends.touches(ledger);
 }
 
 /**

@@ -177,7 +177,11 @@ export function minorUnitsOf(
  * Parses a date. Returns the day or, if that depends on the order of day, month and year, the day
  * under each valid order.
  */
-export function dateOf(cell: string, given?: DateOrder): Day | ByNotation<DateOrder, Day> {
+export function dateOf(
+  cell: string,
+  given?: DateOrder,
+  yearMin = 1971,
+): Day | ByNotation<DateOrder, Day> {
   const text = bareDay(cell).replace(/^(\d\d)(\d\d)(\d\d)$/, '$1-$2-$3');
   const [, one, mark, two = '', three = ''] =
     /^(\d\d?)([-/. ]) ?(\d\d?|[a-z]{3,9})[-/. ]+(\d\d|\d{4})$/i.exec(text) ?? [];
@@ -189,16 +193,16 @@ export function dateOf(cell: string, given?: DateOrder): Day | ByNotation<DateOr
     const spelled = spelledDay(text.replace(/\/(?=[a-z])|(?<=[a-z])\//gi, '-'));
     if ('why' in spelled) throw new CellError(spelled.why);
     const [year, month, date] = spelled.plain.split('-').map(Number);
-    return dayOf(year!, month!, date!) ?? noSuchDay();
+    return dayOf(year!, month!, date!, yearMin) ?? noSuchDay(yearMin);
   }
   const middle = isNamed ? MONTHS.indexOf(two.slice(0, 3).toLowerCase()) + 1 : Number(two);
   const days = {
-    dmy: dayOf(yearOf(three), middle, Number(one)),
-    mdy: isNamed ? null : dayOf(yearOf(three), Number(one), middle),
+    dmy: dayOf(yearOf(three), middle, Number(one), yearMin),
+    mdy: isNamed ? null : dayOf(yearOf(three), Number(one), middle, yearMin),
     ymd: one.length === 2 && three.length === 2 ? dayOf(yearOf(one), middle, Number(three)) : null,
   };
   const readings = Object.entries(days).filter(([, day]) => day !== null);
-  return readings.length > 0 ? Object.fromEntries(readings) : noSuchDay();
+  return readings.length > 0 ? Object.fromEntries(readings) : noSuchDay(yearMin);
 }
 
 /** Parses a year. Two digits mean 1970 to 2069, because the ledger has no time before 1970. */
@@ -207,6 +211,6 @@ function yearOf(digits: string): number {
   return digits.length === 4 ? year : year + (year < 70 ? 2000 : 1900);
 }
 
-function noSuchDay(): never {
-  throw new CellError('there is no such day from 1971 to 2261');
+function noSuchDay(yearMin: number): never {
+  throw new CellError(`there is no such day from ${yearMin} to 2261`);
 }

@@ -4,19 +4,25 @@ import { FileError, shown } from '../csv/file-error.ts';
 import { NO_TOTAL, TotalsCheck } from '../csv/sums.ts';
 import { CsvTable } from '../csv/table.ts';
 import { currencyPattern } from './cells.ts';
-import { type ColumnNaming, findColumns, type ImportColumn, UnreadColumns } from './columns.ts';
-import { type CellFormat, type FileRow, RowCells } from './row-cells.ts';
+import { type ColumnNaming, findColumns, type ImportColumn } from './columns.ts';
+import { type CellFormat, EXTRA_DECIMALS, type FileRow, RowCells } from './row-cells.ts';
+import { UnreadColumns } from './unread-columns.ts';
 
-/** Identifies a loan or a deposit by its customer (party) and its number. */
+/** Identifies a contract by its customer (party) and its number, which a current account lacks. */
 export interface Contract {
   readonly party: bigint;
-  readonly number: number;
+  readonly number?: number;
+  /** Its IBAN or account number. */
+  readonly name?: string | undefined;
 }
+
+/** The number of a contract that is to get its customer's next free one, in the order of the file. */
+export const UNNUMBERED = -1;
 
 /** Describes the columns of an import file for one kind of contract, and how a row is parsed. */
 export interface ContractLayout<Item extends Contract, Name extends string = string> {
   /** The kind of contract, which is also the name of the column with the contract's number. */
-  readonly noun: 'loan' | 'deposit';
+  readonly noun: 'loan' | 'deposit' | 'account';
   readonly side: CellFormat['side'];
   /**
    * The columns that the import reads, by their standard names. The first must be the customer, and
@@ -50,7 +56,7 @@ export const ROWS_MAX = 1_000_000;
 const AMOUNT_AT_END = /(?<![\d.,])(\d{1,3}([,.' ]\d{3})+|\d+)[.,]\d\d$/;
 
 /**
- * Reads a CSV file of running loans or deposits, exported from the old core banking system, and
+ * Reads a CSV file of accounts, running loans or deposits, exported from the old core banking system, and
  * checks its totals. Throws `FileError` at the first error.
  */
 export async function readContracts<Item extends Contract>(
@@ -104,22 +110,38 @@ export async function readContracts<Item extends Contract>(
   const rows = records.flatMap((record) => {
     if (record.kind !== undefined) return [];
     const { line } = record;
-    const item = layout.itemIn(cells, record);
-    const name = `${noun} ${item.number} of ${owner} ${item.party}`;
-    const todo = `number a ${owner}'s ${noun}s in the column ${noun}`;
-    if (lines.has(name))
-      throw new FileError(path, line, `${name} is also in line ${lines.get(name)}; ${todo}`);
-    lines.set(name, line);
+    let item = layout.itemIn(cells, record);
+    const keyOf = (number?: number) =>
+      `${number === undefined ? 'the account' : `${noun} ${number}`} of ${owner} ${item.party}`;
+    for (let number = 1; item.number === UNNUMBERED; number += 1)
+      if (!lines.has(keyOf(number))) item = { ...item, number };
+    const addOnce = (key: string, todo: string) => {
+      if (lines.has(key))
+        throw new FileError(path, line, `${key} is also in line ${lines.get(key)}; ${todo}`);
+      lines.set(key, line);
+    };
+    addOnce(
+      keyOf(item.number),
+      noun === 'account'
+        ? 'a customer has one current account, so give a second one its own customer number'
+        : `number a ${owner}'s ${noun}s in the column ${noun}`,
+    );
+    if (item.name !== undefined) addOnce(item.name, 'an IBAN or account number names one account');
     return { line, item };
   });
   for (const column of rows.length < records.length ? amounts : []) {
+    const extraDecimals = layout.columns[column]!.isUnrounded ? EXTRA_DECIMALS : 0;
     const wrong = wrongTotal(
       records,
-      (record) => cells.amount(record, column),
+      (record) => cells.signedAmount(record, column, extraDecimals),
       column === amounts[0],
     );
     if (wrong === null) continue;
-    const sum = formatAmount(wrong.sum, form.isMinorUnits ? 0 : form.ledger.scale);
+    const exact = formatAmount(
+      wrong.sum,
+      (form.isMinorUnits ? 0 : form.ledger.scale) + extraDecimals,
+    );
+    const sum = exact.replace(new RegExp(`0{0,${extraDecimals}}$`), '').replace(/\.$/, '');
     const problem =
       wrong.total.kind === 'sum'
         ? `the row has no ${owner}; ${NO_TOTAL}`

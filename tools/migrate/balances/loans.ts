@@ -1,6 +1,6 @@
 import { parseEvery, type RunningLoan } from '../../../bank/index.ts';
-import { accountOf, CellError } from './cells.ts';
-import { CUSTOMER, RATE } from './columns.ts';
+import { CellError } from './cells.ts';
+import { ACCRUED, ARREARS_SINCE, CUSTOMER, RATE } from './columns.ts';
 import type { ContractLayout } from './contracts.ts';
 import { definedFields } from './row-cells.ts';
 
@@ -39,6 +39,7 @@ const COLUMNS = {
   due_day: { spellings: /^(paymentday|(due)?dayofmonth)$/ },
   method: { spellings: /^(repayment|amorti[sz]ation)(method|type)$/ },
   balloon: { type: 'amount', spellings: /^balloonamount$/ },
+  sized_over: {},
   interest_from: { type: 'day', spellings: /^interestfromdate$/ },
   arrears: {
     type: 'amount',
@@ -49,7 +50,9 @@ const COLUMNS = {
     type: 'amount',
     spellings: /^((overdue|pastdue)interest|interest(overdue|pastdue|(in)?arrears))$/,
   },
-  arrears_since: { type: 'day', spellings: /^((in)?arrears|overdue|pastdue)since(date)?$/ },
+  arrears_since: ARREARS_SINCE,
+  // No other name is recognized, because "accrued interest" often includes what is overdue.
+  accrued: { ...ACCRUED, spellings: /^accruednotdue$/ },
   fees: {
     type: 'amount',
     spellings: /^(fees?(due|outstanding|balance)|(outstanding|unpaid)fees)$/,
@@ -75,7 +78,7 @@ export const LOANS: ContractLayout<RunningLoan, keyof typeof COLUMNS> = {
     });
     // The field order is part of the key by which a repeated import recognizes its file.
     return {
-      party: cells.needed(row, 'borrower', cells.read(row, 'borrower', accountOf)),
+      party: cells.party(row, 'borrower'),
       number: cells.whole(row, 'loan') ?? 1,
       product: cells.product(row, 'product'),
       principal: cells.needed(row, 'principal', cells.amount(row, 'principal')),
@@ -94,7 +97,9 @@ export const LOANS: ContractLayout<RunningLoan, keyof typeof COLUMNS> = {
         fees: cells.amount(row, 'fees'),
         interestFrom: cells.day(row, 'interest_from'),
         arrearsSince: cells.day(row, 'arrears_since'),
+        sizedOver: cells.whole(row, 'sized_over') || undefined,
       }),
+      ...cells.accrued(row, 'accrued'),
     };
   },
 };

@@ -1,7 +1,8 @@
 import type { Day } from '../../../bank/basics/dates.ts';
-import { BankError, parseRate } from '../../../bank/index.ts';
+import { type AccruedInterest, BankError, parseName, parseRate } from '../../../bank/index.ts';
+import { accruedOf } from '../../../bank/interest/accrued.ts';
 import type { Ledger } from '../../../client/index.ts';
-import { DASH } from '../book/spelling.ts';
+import { DASH, withoutTextMark } from '../book/spelling.ts';
 import { FileError, shown } from '../csv/file-error.ts';
 import { comparable } from '../csv/header.ts';
 import type { CsvRow } from '../csv/types.ts';
@@ -21,6 +22,10 @@ export interface CellFormat {
   readonly ledger: Ledger;
   /** Default product number for rows that name none. */
   readonly product: number | undefined;
+  /** Letters that stand before every customer's number, and are no part of it. */
+  readonly customerPrefix?: string | undefined;
+  /** Whether savings that have a rate keep it for good (`fixed`), or follow their `product`. */
+  readonly savingsRate?: 'product' | 'fixed' | undefined;
   readonly decimal?: DecimalMark | undefined;
   readonly dateOrder?: DateOrder | undefined;
   readonly isMinorUnits: boolean;
@@ -32,6 +37,11 @@ export type FileRow = Pick<CsvRow, 'line' | 'fields'>;
 
 /** Matches the placeholders that exports write for a missing value. */
 export const BLANK = /^(null|none|n\/?a|\\N|)$/i;
+export const ANSWERS = { yes: /^(y|yes|t|true|1)$/, no: /^(n|no|f|false|0)$/ };
+/** Decimals beyond the currency's that count in an unrounded amount. */
+export const EXTRA_DECIMALS = 6;
+/** The earliest year of a date. Savings accounts may be older than the ledger's time. */
+const YEAR_MIN = 1901;
 /**
  * Matches the placeholders that legacy systems write for a missing date: zeros, or their minimum or
  * maximum date.
@@ -45,7 +55,7 @@ const NO_DAY = /^[-0./: ]+$|^(0001|1753|1899|1900|9999)(\D|\d{4}$)|\D(0001|1753|
  */
 export class RowCells<Name extends string = string> {
   readonly #path: string;
-  readonly #form: CellFormat;
+  readonly form: CellFormat;
   readonly #names: ReadonlyMap<string, string>;
   readonly #columns: readonly string[];
   readonly #signs: RegExp;
@@ -55,7 +65,7 @@ export class RowCells<Name extends string = string> {
   /** `names` maps our column names to the file's, in the order of a row's fields. */
   constructor(path: string, form: CellFormat, names: ReadonlyMap<string, string>, signs: RegExp) {
     this.#path = path;
-    this.#form = form;
+    this.form = form;
     this.#names = names;
     this.#columns = [...names.keys()];
     this.#signs = signs;
@@ -71,7 +81,7 @@ export class RowCells<Name extends string = string> {
       );
     for (const column of days)
       this.read(row, column, (cell) => {
-        const date = NO_DAY.test(cell) ? 0 : dateOf(cell, this.#form.dateOrder);
+        const date = NO_DAY.test(cell) ? 0 : dateOf(cell, this.form.dateOrder, YEAR_MIN);
         if (typeof date !== 'number') this.#order.learn(date, where(cell));
       });
   }
@@ -83,8 +93,44 @@ export class RowCells<Name extends string = string> {
   }
 
   product(row: FileRow, column: Name): number {
-    const product = this.whole(row, column) ?? this.#form.product;
+    const product = this.optionalProduct(row, column);
     return this.needed(row, column, product, '; give it, or --product for all rows');
+  }
+
+  optionalProduct(row: FileRow, column: Name): number | undefined {
+    return this.whole(row, column) ?? this.form.product;
+  }
+
+  party(row: FileRow, column: Name): bigint {
+    const { customerPrefix: prefix = '' } = this.form;
+    const party = this.read(row, column, (cell) => {
+      if (!cell.startsWith(prefix)) throw new CellError(`it does not begin with ${prefix}`);
+      const [, letters] = /^(\p{L}+[-_ ]?)\d+$/u.exec(cell.slice(prefix.length)) ?? [];
+      if (letters === undefined) return accountOf(cell.slice(prefix.length));
+      throw new CellError(
+        `a customer has a number; if that alone tells all customers apart, give --customer-prefix '${prefix}${letters}'`,
+      );
+    });
+    return this.needed(row, column, party);
+  }
+
+  /** Parses an IBAN or account number into its normal form. */
+  name(row: FileRow, column: Name): string | undefined {
+    return this.read(row, column, (cell) => {
+      if (/^\d[.,]\d+E\+?\d+$/i.test(cell))
+        throw new CellError('a spreadsheet has rounded it: use the original file');
+      try {
+        return DASH.test(cell) ? undefined : parseName('name', withoutTextMark(cell));
+      } catch (error) {
+        throw error instanceof BankError
+          ? new CellError(error.message.replace('name: ', ''))
+          : error;
+      }
+    });
+  }
+
+  text(row: FileRow, column: Name): string | undefined {
+    return this.read(row, column, (cell) => (DASH.test(cell) ? undefined : cell));
   }
 
   /** Parses a whole number, which may be followed by the suffix `unit`. */
@@ -96,23 +142,52 @@ export class RowCells<Name extends string = string> {
   }
 
   amount(row: FileRow, column: Name): bigint | undefined {
+    return this.#positive(row, column, this.signedAmount(row, column));
+  }
+
+  /**
+   * Parses an amount that is negative on the other side than the file's. With `extraDecimals`, it
+   * counts in that many more decimals than the minor unit, and drops any further ones.
+   */
+  signedAmount(row: FileRow, column: Name, extraDecimals = 0): bigint | undefined {
     return this.read(row, column, (cell) => {
       const written = this.#decimal.meaning(
         amountOf(cell, this.#signs),
         (one, other) => one?.whole === other?.whole,
       );
       if (written === undefined) throw new CellError(this.#decimal.advice);
-      const { isMinorUnits, ledger, side } = this.#form;
-      const minor = minorUnitsOf(written, isMinorUnits ? 0 : ledger.scale, side);
-      if (minor < 0n) throw new CellError(`it is below 0, or no ${side}`);
-      return minor;
+      const { isMinorUnits, ledger, side } = this.form;
+      const scale = (isMinorUnits ? 0 : ledger.scale) + extraDecimals;
+      const decimals = written.decimals.slice(0, extraDecimals > 0 ? scale : undefined);
+      return minorUnitsOf({ ...written, decimals }, scale, side);
     });
+  }
+
+  /** Parses accrued interest, which may be unrounded. */
+  accrued(row: FileRow, column: Name, { isSigned = false } = {}): AccruedInterest {
+    const exact = this.signedAmount(row, column, EXTRA_DECIMALS);
+    if (exact === undefined) return {};
+    if (!isSigned) this.#positive(row, column, exact);
+    const { accrued, accruedFraction } = accruedOf(exact, 10n ** BigInt(EXTRA_DECIMALS));
+    return { accrued, ...(accruedFraction > 0 && { accruedFraction }) };
+  }
+
+  #positive(row: FileRow, column: Name, amount: bigint | undefined): bigint | undefined {
+    if (amount === undefined || amount >= 0n) return amount;
+    return this.refuse(row, column, `it is below 0, or no ${this.form.side}`);
+  }
+
+  /** Throws a `FileError` that quotes a cell, which must not be blank. */
+  refuse(row: FileRow, column: Name, why: string): never {
+    return this.read(row, column, () => {
+      throw new CellError(why);
+    })!;
   }
 
   day(row: FileRow, column: Name): Day | undefined {
     return this.read(row, column, (cell) => {
       if (NO_DAY.test(cell)) return undefined;
-      const date = dateOf(cell, this.#form.dateOrder);
+      const date = dateOf(cell, this.form.dateOrder, YEAR_MIN);
       const day = typeof date === 'number' ? date : this.#order.meaning(date, Object.is);
       if (day === undefined) throw new CellError(this.#order.advice);
       return day;
@@ -121,16 +196,19 @@ export class RowCells<Name extends string = string> {
 
   /**
    * Parses an interest rate in per cent. A nonzero number below 1 might be a fraction, so it needs
-   * a % sign in the cell or in the column's name.
+   * a % sign in the cell or in the column's name. So does a deposit's rate above 100, which might
+   * be basis points.
    */
   rate(row: FileRow, column: Name): number | undefined {
     return this.read(row, column, (cell, name) => {
       if (DASH.test(cell)) return undefined;
       const number = cell.replace(/ ?[%％]( ?p\.? ?a\.?)?$/i, '').replace(/(?<=[.,]\d{4})0+$/, '');
       const rate = parseRate('rate', `${number.replace(/^(?=[.,])/, '0')}%`);
-      if (/[%％]/.test(cell + name) || rate === 0 || Math.abs(rate) >= 10_000) return rate;
+      const mayBeBasisPoints = this.form.side === 'credit' && rate >= 1_000_000;
+      const isPlausible = rate === 0 || (Math.abs(rate) >= 10_000 && !mayBeBasisPoints);
+      if (/[%％]/.test(cell + name) || isPlausible) return rate;
       throw new CellError(
-        "it may be a fraction or per cent: write it, or the column's name, with a % sign",
+        `it may be ${mayBeBasisPoints ? 'basis points' : 'a fraction'} or per cent: write it, or the column's name, with a % sign`,
       );
     });
   }

@@ -5,9 +5,9 @@ const NS_PER_MS = 1_000_000n;
 /** The whole years that the ledger's timestamps, from 1970 into 2262, can represent. */
 const [YEAR_MIN, YEAR_MAX] = [1971, 2261];
 
-/** Returns the day for a date, or null if it doesn't exist or is outside the years 1971 to 2261. */
-export function dayOf(year: number, month: number, date: number): Day | null {
-  if (year < YEAR_MIN || year > YEAR_MAX) return null;
+/** Returns the day for a date, or null if it doesn't exist or is outside the years `yearMin` to 2261. */
+export function dayOf(year: number, month: number, date: number, yearMin = YEAR_MIN): Day | null {
+  if (year < yearMin || year > YEAR_MAX) return null;
   const time = new Date(Date.UTC(year, month - 1, date));
   const isSame = time.getUTCMonth() === month - 1 && time.getUTCDate() === date;
   return isSame ? time.getTime() / DAY_MS : null;

@@ -1,4 +1,5 @@
 import type { Day } from '../../../bank/basics/dates.ts';
+import { lendersOf } from '../../../bank/statements/limits.ts';
 import {
   type AccountTransfer,
   type AccountTransfers,
@@ -9,7 +10,6 @@ import {
   spreadAccountId,
   TransferFlag,
 } from '../../../client/index.ts';
-import { lendersOf } from '../../statements/limits.ts';
 import { type DayEnds, dayOfNumber } from './days.ts';
 
 /** A transfer that changed an account's posted balance. */

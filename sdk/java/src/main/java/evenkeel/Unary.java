@@ -2,6 +2,8 @@ package evenkeel;
 
 import evenkeel.v1.ArchiveRequest;
 import evenkeel.v1.BalanceUnitsRequest;
+import evenkeel.v1.ImportAccountsRequest;
+import evenkeel.v1.ImportCreditLinesRequest;
 import evenkeel.v1.ImportDepositsRequest;
 import evenkeel.v1.ImportLoanRequest;
 import evenkeel.v1.ImportLoansRequest;
@@ -50,6 +52,8 @@ final class Unary<Q, R> extends Call<Q, R> {
     }
     return (request instanceof ImportLoanRequest loan && loan.getDryRun())
         || (request instanceof ImportDepositsRequest deposits && deposits.getDryRun())
+        || (request instanceof ImportAccountsRequest accounts && accounts.getDryRun())
+        || (request instanceof ImportCreditLinesRequest lines && lines.getDryRun())
         || (request instanceof ArchiveRequest archive && archive.getDryRun())
         || (request instanceof BalanceUnitsRequest balance && !balance.getApply());
   }

@@ -1,26 +1,24 @@
-import { chain, formatId, limitAccountId } from '../../client/index.ts';
-import { arrearsOf } from '../arrears/borrower.ts';
-import { pastDueOf } from '../arrears/past-due.ts';
-import { blockOn } from '../basics/blocked.ts';
-import { TransferCode } from '../basics/chart.ts';
-import { createSpare } from '../basics/create-accounts.ts';
-import { BankError, reasonOf, refused } from '../basics/error.ts';
-import { assertOpen } from '../customers/closed.ts';
-import { assertParty, findCurrent } from '../customers/current.ts';
-import { businessDay } from '../institution/calendar.ts';
-import { BANK_CHART, chartOf, OVERDRAFT_CODES } from '../institution/chart.ts';
-import type { BankState, Institution } from '../institution/institution.ts';
-import { enterVersion, needVersion } from '../institution/version.ts';
-import { termsOn } from '../interest/terms.ts';
-import { assertAmount, idUsed, isWithinLimits } from '../loans/loan.ts';
-import { termsToOpenWith } from '../loans/open.ts';
-import { assertId } from '../loans/order.ts';
-import { nextVersion, READ_AGAIN, sendAsVersion, untilBooked } from '../loans/version.ts';
-import { unpaidInterestOf } from './interest.ts';
-import { type AccountFunds, changeOf, createLender, readFunds } from './limit.ts';
-import { transfersToLimit } from './limit-cut.ts';
-import { Overdraft } from './overdraft.ts';
-import { claimOf } from './write-off.ts';
+// Setting and reading a current account's overdraft.
+import { chain, formatId, limitAccountId } from '../client/index.ts';
+import { arrearsOf } from './arrears/borrower.ts';
+import { pastDueOf } from './arrears/past-due.ts';
+import { blockOn } from './basics/blocked.ts';
+import { TransferCode } from './basics/chart.ts';
+import { createSpare } from './basics/create-accounts.ts';
+import { BankError, reasonOf, refused } from './basics/error.ts';
+import { assertOpen } from './customers/closed.ts';
+import { assertParty, findCurrent } from './customers/current.ts';
+import type { Institution } from './institution/institution.ts';
+import { enterVersion, needVersion } from './institution/version.ts';
+import { assertAmount, idUsed, isWithinLimits } from './loans/loan.ts';
+import { assertId } from './loans/order.ts';
+import { nextVersion, READ_AGAIN, sendAsVersion, untilBooked } from './loans/version.ts';
+import { unpaidInterestOf } from './overdrafts/interest.ts';
+import { type AccountFunds, changeOf, createLender, readFunds } from './overdrafts/limit.ts';
+import { transfersToLimit } from './overdrafts/limit-cut.ts';
+import { Overdraft } from './overdrafts/overdraft.ts';
+import { assertCharted, productOf } from './overdrafts/product.ts';
+import { claimOf } from './overdrafts/write-off.ts';
 
 export interface NewOverdraft {
   /**
@@ -160,16 +158,6 @@ async function book(institution: Institution, request: NewOverdraft): Promise<bo
   return isWithinLimits(WHAT, head.id, results) || READ_AGAIN;
 }
 
-async function assertCharted(institution: Institution): Promise<void> {
-  const chart = await chartOf(institution);
-  for (const { code, class: needed } of OVERDRAFT_CODES.map((one) => BANK_CHART.get(one)!))
-    if (chart.get(code)?.class !== needed)
-      throw new BankError(
-        'bad_input',
-        `institution: overdrafts need the code ${code} as ${needed}; move its balances to another code, and give it that class with 'evenkeel bank open'`,
-      );
-}
-
 async function fundsOf(institution: Institution, party: bigint): Promise<AccountFunds> {
   assertParty('customer', party);
   const current = await findCurrent(institution, party);
@@ -177,41 +165,6 @@ async function fundsOf(institution: Institution, party: bigint): Promise<Account
   throw new BankError(
     'account_unknown',
     `customer: ${formatId(party)} has no current account with ${institution.ledger.currency}, and only such an account can have a limit; 'evenkeel account open' makes one`,
-  );
-}
-
-/**
- * Returns the loan product that sets the rate of the overdraft that this request creates. Returns
- * null if it creates none, because the account already has one, or the limit is 0 and no product is named.
- */
-function productOf(
-  institution: Institution,
-  present: BankState,
-  existing: Overdraft | null,
-  { limit, product }: NewOverdraft,
-): number | null {
-  const refuse = (text: string) => new BankError('product_unknown', `product: ${text}`);
-  if (existing !== null && product !== undefined && product !== existing.contract.product)
-    throw new BankError(
-      'account_differs',
-      `product: the account's overdraft has product ${existing.contract.product} for good; leave it out`,
-    );
-  if (existing !== null || (limit === 0n && product === undefined)) return null;
-  const day = businessDay(institution, present.today);
-  const fitting = [...new Set(present.terms.map((one) => one.product))].filter((one) => {
-    const terms = termsOn(present.terms, one, day);
-    return terms !== undefined && !terms.deposit && terms.dayCount !== 'MONTH/12';
-  });
-  if (product !== undefined) {
-    termsToOpenWith(institution, present, product);
-    if (fitting.includes(product)) return product;
-    throw refuse(`${product} counts by MONTH/12, and an overdraft by the day; take another`);
-  }
-  if (fitting.length === 1) return fitting[0]!;
-  throw refuse(
-    fitting.length === 0
-      ? "an overdraft takes its rate from a loan product, and there is none; add one with 'evenkeel bank open'"
-      : `missing; name the one of the loan products ${fitting.join(', ')} whose rate the overdraft bears`,
   );
 }
 

@@ -2,25 +2,15 @@
 // as-of day, and keeps the dates of its term. Its opening books the balance, and books the interest
 // earned so far as if it had been accrued here.
 import { hash } from 'node:crypto';
-import type { Account, NewTransfer } from '../../client/index.ts';
+import { type Account, type NewTransfer, TransferFlag } from '../../client/index.ts';
+import { max } from '../basics/bigint.ts';
 import { TransferCode } from '../basics/chart.ts';
 import { type Day, formatDay } from '../basics/dates.ts';
 import { withDay } from '../basics/derived-id.ts';
 import { BankError, refuse } from '../basics/error.ts';
-import { inParallel } from '../basics/in-parallel.ts';
 import { assertOpen } from '../customers/closed.ts';
 import { createCurrent, currentIdsOf } from '../customers/current.ts';
-import { dayOfImport, recordImportDay } from '../instalments/import-day.ts';
-import { staleDay } from '../institution/calendar.ts';
-import type { BankState, Institution } from '../institution/institution.ts';
-import { assertAgainst, stateAsOf } from '../institution/migration.ts';
-import { createCoded } from '../institution/own-accounts.ts';
-import { needVersion } from '../institution/version.ts';
-import { EXACT_UNIT } from '../interest/accrual.ts';
-import { userDataOf } from '../loans/charged.ts';
-import { termsToOpenWith } from '../loans/open.ts';
-import { isWithin } from '../schedule/agreement.ts';
-import { assertDepositNumber, Deposit, depositIdOf } from './deposit.ts';
+import { assertDepositNumber, Deposit, depositIdOf } from '../deposits/deposit.ts';
 import {
   assertEnds,
   assertRequest,
@@ -29,47 +19,46 @@ import {
   mismatch,
   type NewDeposit,
   payIn,
-} from './open.ts';
-import { openingsOf } from './state.ts';
-import { workDeposits } from './work.ts';
+} from '../deposits/open.ts';
+import { graceDaysOf } from '../deposits/quote.ts';
+import { openingsOf } from '../deposits/state.ts';
+import { workDeposits } from '../deposits/work.ts';
+import type { BankState, Institution } from '../institution/institution.ts';
+import { stateAsOf } from '../institution/migration.ts';
+import { type AccruedInterest, assertAccrued, exactOf } from '../interest/accrued.ts';
+import { postingDayAfter } from '../interest/deposit-interest.ts';
+import type { DepositContract } from '../interest/deposit-term.ts';
+import type { Terms } from '../interest/terms.ts';
+import { userDataOf } from '../loans/charged.ts';
+import { assertAmount } from '../loans/loan.ts';
+import { termsToOpenWith } from '../loans/open.ts';
+import { type AsOf, type ImportOptions, importBatch } from './batch.ts';
+import { type AccountDetails, assertDetails, prepareDetails } from './details.ts';
 
 /**
  * An existing deposit to import from another system. A term deposit needs `fixedRate` or
- * `isVariable`.
+ * `isVariable`. `accrued` is the interest that is earned and not yet posted, before tax.
  */
-export interface RunningDeposit extends NewDeposit {
-  /** The balance in minor units, including all interest already posted to it. */
+export interface RunningDeposit extends NewDeposit, AccountDetails, AccruedInterest, AsOf {
+  /** The balance in minor units, including all interest already posted to it. Only savings may be below 0. */
   readonly amount: bigint;
   /** The first day of the current term, or the day on which a savings account was opened. */
   readonly start: Day;
-  /** Interest earned before `asOf` and not yet posted, before tax, in minor units. @default 0 */
-  readonly accrued?: bigint | undefined;
   /**
    * The amount with which the current term began, in minor units: `amount` without the interest
    * credited since. @default amount
    */
   readonly principal?: bigint | undefined;
   /**
-   * The day at whose start the amounts apply. Defaults to the as-of day of an earlier import with
-   * the same `key`, or else to the open business day.
+   * The interest posted in the current term, before tax, in minor units. Required if the penalty
+   * depends on it, unless `amount` less `principal` shows it.
    */
-  readonly asOf?: Day | undefined;
+  readonly posted?: bigint | undefined;
+  /** Whether the current term is a renewal. Required while it could be in its days of grace. */
+  readonly wasRenewed?: boolean | undefined;
 }
 
-export interface DepositImportOptions {
-  /**
-   * Code of the contra account against which balances and accrued interest are booked. It must be
-   * in the chart of accounts.
-   */
-  readonly against: number;
-  /**
-   * A unique identifier of the import file, such as its hash. A rerun with the same key keeps the
-   * first run's as-of day.
-   */
-  readonly key?: string | undefined;
-  /** Whether to only validate the deposits, and book nothing. */
-  readonly isDryRun?: boolean | undefined;
-}
+export type DepositImportOptions = ImportOptions;
 
 export interface ImportedDeposit {
   /**
@@ -80,12 +69,8 @@ export interface ImportedDeposit {
   readonly isNew: boolean;
 }
 
-const DEPOSITS_AT_ONCE = 128;
-/**
- * Maximum accrued interest of an imported deposit, in minor units. Converted to fractions of a
- * minor unit, it must fit a transfer's user data.
- */
-const ACCRUED_MAX = 10n ** 16n;
+/** The earliest start of a savings account: 1901-01-01. */
+const START_MIN: Day = -25_202;
 
 /** Imports one deposit like `importDeposits`, but throws its error instead of returning it. */
 export async function importDeposit(
@@ -105,44 +90,23 @@ export async function importDeposit(
 export async function importDeposits(
   institution: Institution,
   deposits: readonly RunningDeposit[],
-  { against, key, isDryRun = false }: DepositImportOptions,
+  options: DepositImportOptions,
 ): Promise<(ImportedDeposit | BankError)[]> {
-  await assertAgainst(institution, against);
-  const present = await institution.present();
-  const begunOn = key === undefined ? undefined : await dayOfImport(institution, key);
   const accounts = await accountsOf(institution, deposits);
-  const results: (ImportedDeposit | BankError)[] = [];
-  const forEach = (work: (request: RunningDeposit, i: number) => Promise<ImportedDeposit>) =>
-    inParallel([...deposits.entries()], DEPOSITS_AT_ONCE, async ([i, request]) => {
-      if (results[i] instanceof BankError) return;
-      results[i] = await work(request, i).catch((error: unknown) => {
-        if (error instanceof BankError) return error;
-        throw error;
-      });
-    });
-  const asOf = key === undefined ? undefined : (begunOn ?? present.today);
-  await forEach((request) =>
-    check(institution, { ...request, asOf: request.asOf ?? asOf }, present, accounts),
-  );
-  const first = deposits.find((_, i) => !(results[i] instanceof BankError));
-  if (isDryRun || first === undefined) return results;
-  const stale = staleDay(institution, present.today, 'an import', 0);
-  if (stale !== null) throw stale;
-  await needVersion(institution, 3);
-  await createCoded(institution, [['migration', against]]);
-  if (key !== undefined && begunOn === undefined)
-    await recordImportDay(institution, key, first.asOf ?? present.today);
-  await forEach(async (request, i) => {
-    const { deposit: planned, isNew } = results[i] as ImportedDeposit;
-    const deposit = await create(planned, request, accounts);
-    const booked = isNew && (await book(deposit, request, institution.coded('migration', against)));
-    // End-of-day processing may have passed the days since the as-of day, so catch up here. Its
-    // next run reports a posting that is refused.
-    if (deposit.contract.firstDay < present.today)
-      await workDeposits([deposit], present.today - 1, present);
-    return { deposit, isNew: booked };
+  return importBatch<RunningDeposit, ImportedDeposit>(institution, deposits, options, {
+    check: (request, { present }) => check(institution, request, present, accounts),
+    version: ({ amount, start }, { deposit: { contract } }) =>
+      amount < 0n || start < 0 || contract.wasRenewed || contract.isDueAtImport ? 4 : 3,
+    async book(request, { deposit: planned, isNew }, { present, migration }) {
+      const deposit = await create(planned, request, accounts);
+      const booked = isNew && (await book(deposit, request, migration));
+      // End-of-day processing may have passed the days since the as-of day, so catch up here. Its
+      // next run reports a posting that is refused.
+      if (deposit.contract.firstDay < present.today || deposit.contract.isDueAtImport)
+        await workDeposits([deposit], present.today - 1, present);
+      return { deposit, isNew: booked };
+    },
   });
-  return results;
 }
 
 async function accountsOf(
@@ -174,6 +138,12 @@ async function check(
   assertAmounts(request);
   const account = accounts.get(depositIdOf(institution, party, number));
   const existing = account && Deposit.of(institution, account);
+  await assertDetails(
+    institution,
+    depositIdOf(institution, party, number),
+    request,
+    Boolean(existing),
+  );
   if (existing) {
     assertSame(existing, request, start);
     const opening = (await openingsOf([existing])).get(existing);
@@ -192,22 +162,51 @@ async function check(
   const firstDay = request.asOf ?? present.today;
   const then = stateAsOf(institution, present, firstDay);
   const day = `${formatDay(firstDay)}, the day of the import`;
-  if (!isWithin(start, 1, firstDay)) refuse('start', `must be from 1970-01-02 to ${day}`);
-  if (maturity !== null && maturity <= firstDay)
-    refuse('until', `must be after ${day}; give the term that is running then`);
-  assertEnds(termsToOpenWith(institution, then, product, 'deposit'), start, maturity);
+  if (start === 0 || start < (maturity === null ? START_MIN : 1) || start > firstDay)
+    refuse('start', `must be from 1970-01-02, or for savings from 1901, to ${day}`);
+  if (renew !== undefined && maturity! < firstDay)
+    refuse('until', `must not be before ${day}; give the term that is running then`);
+  const terms = termsToOpenWith(institution, then, product, 'deposit');
+  assertEnds(terms, start, maturity);
   const [usual, spare] = currentIdsOf(institution, party).map((id) => accounts.get(id));
   const hasSpareCurrent = usual === undefined && spare !== undefined;
   const contract = { product, firstDay, start, maturity, fixedRate, ...(renew && { renew }) };
-  const deposit = new Deposit(institution, party, { ...contract, number, hasSpareCurrent });
+  assertPenaltyKnown(request, contract, terms);
+  const isPostingDue =
+    start < firstDay && postingDayAfter(contract, terms.deposit!, firstDay - 1) <= firstDay;
+  const isDue =
+    isPostingDue && (Boolean(request.accrued) || (maturity ?? firstDay + 1) <= firstDay);
+  const deposit = new Deposit(institution, party, {
+    ...{ ...contract, number, hasSpareCurrent },
+    ...(request.wasRenewed && maturity !== null && { wasRenewed: true }),
+    ...(isDue && { isDueAtImport: true }),
+  });
   return { deposit, isNew: true };
 }
 
+/** Throws if the row leaves open what closing a term deposit early would cost. */
+function assertPenaltyKnown(
+  { start, principal, posted, wasRenewed }: RunningDeposit,
+  contract: DepositContract,
+  terms: Terms,
+): void {
+  const { firstDay, maturity, renew } = contract;
+  const { penalty, payOut } = terms.deposit!;
+  if (penalty === undefined || maturity === null || maturity <= firstDay) return;
+  if (renew !== undefined && wasRenewed === undefined && firstDay <= start + graceDaysOf(terms))
+    refuse('renewed', 'missing; say whether this term is a renewal, which is in its days of grace');
+  const hasPostings = postingDayAfter(contract, terms.deposit!, start) < firstDay;
+  const isShown = posted !== undefined || (principal !== undefined && !payOut);
+  if ((penalty.ofInterest > 0 || penalty.sparesPrincipal) && hasPostings && !isShown)
+    refuse('posted', "missing; the product's penalty depends on the interest posted in this term");
+}
+
 function assertAmounts(request: RunningDeposit): void {
-  const { amount, accrued = 0n, principal = amount, maturity, fixedRate, isVariable } = request;
-  assertRequest(request);
+  const { amount, principal = amount, posted, maturity, fixedRate, isVariable } = request;
+  assertRequest(maturity === undefined ? { ...request, amount: max(amount, -amount) } : request);
   assertDepositNumber(request.number);
-  if (accrued < 0n || accrued > ACCRUED_MAX) refuse('accrued', 'must be 0 to 10^16 minor units');
+  assertAccrued(request);
+  if (posted) assertAmount('posted', posted);
   if (principal > amount || (principal <= 0n && principal !== amount))
     refuse('principal', 'must be more than 0, and at most the amount, of which it is a part');
   if (maturity !== undefined && fixedRate === undefined && !isVariable)
@@ -234,7 +233,11 @@ async function create(
  * false if another call already has. All transfers pass through the deposit's transit account, so
  * that they are booked in one unit and on the same business day.
  */
-function book(deposit: Deposit, request: RunningDeposit, migration: bigint): Promise<boolean> {
+async function book(
+  deposit: Deposit,
+  request: RunningDeposit,
+  migration: bigint,
+): Promise<boolean> {
   const { amount, accrued = 0n, principal = amount } = request;
   const { institution, contract, rules } = deposit;
   const [transit, through] = [deposit.account('interestDue'), contract.firstDay - 1];
@@ -243,24 +246,38 @@ function book(deposit: Deposit, request: RunningDeposit, migration: bigint): Pro
     ...deposit.transfer(TransferCode.depositImported, from, to, minor),
     userData32: contract.firstDay,
   });
-  const posted = (): NewTransfer => ({
+  const dropped = exactOf({ accrued });
+  const state = (): NewTransfer => ({
     ...deposit.transfer(TransferCode.charge, payable, transit, 0n),
-    ...userDataOf(through, { through, carried: 0n, dropped: accrued * EXACT_UNIT }),
+    ...userDataOf(through, { through, carried: exactOf(request) - dropped, dropped }),
     id: withDay(institution.clock.newId(), through),
   });
   const moves = () => [
     move(migration, transit, amount + accrued),
     move(transit, payable, accrued),
-    move(transit, deposit.account('principal'), amount),
+    {
+      ...move(transit, deposit.account('principal'), amount),
+      flags: amount < 0n ? TransferFlag.overdrawing : 0,
+    },
   ];
-  const userData = { userData128: principal, userData32: fingerprintOf(request) };
-  return payIn(deposit, userData, () => [posted(), ...moves().filter((one) => one.amount > 0n)]);
+  const posted = () =>
+    request.posted === undefined
+      ? []
+      : [{ ...move(migration, transit, 0n), userData128: request.posted }];
+  const blocks = await prepareDetails(institution, deposit.account('principal'), request);
+  const userData = { userData128: max(0n, principal), userData32: fingerprintOf(request) };
+  const paid = () => [state(), ...moves().filter((one) => one.amount > 0n), ...posted()];
+  return payIn(deposit, userData, paid, blocks);
 }
 
 /**
  * Returns a hash of an import's amounts. It is stored with the opening, to detect a retry with
  * different amounts.
  */
-function fingerprintOf({ amount, accrued = 0n, principal = amount }: RunningDeposit): number {
-  return hash('sha256', `${amount}/${accrued}/${principal}`, 'buffer').readUInt32BE();
+function fingerprintOf(request: RunningDeposit): number {
+  const { amount, accrued = 0n, principal = amount, accruedFraction, posted } = request;
+  // Release 0.5.0 knew only the first 3 values.
+  const later = [accruedFraction, posted, request.name, request.blocked, request.blockedAmount];
+  const text = [amount, accrued, principal, ...later.filter(Boolean)].join('/');
+  return hash('sha256', text, 'buffer').readUInt32BE();
 }
