@@ -10,7 +10,7 @@ import { type Day, firstOfMonth, formatDay, partsOf } from '../basics/dates.ts';
 import { BankError } from '../basics/error.ts';
 import { businessDay, dayOfBooking } from '../institution/calendar.ts';
 import type { Institution } from '../institution/institution.ts';
-import { datesOfLine, type LineDates, labelOf } from './line.ts';
+import { datesOfLine, type LineDates, labelOf, withEffectiveValueDay } from './line.ts';
 import { AccountNames } from './names.ts';
 import { withoutLimit } from './overdraft-limit.ts';
 import { partiesOf, type StatementParty, shownName } from './parties.ts';
@@ -120,7 +120,9 @@ export async function readStatement(
       transfer.bookedTimestamp,
       today,
     );
-    const dates = datesOfLine(transfer, transfer.bookedTimestamp, day, institution.firstDay);
+    const { bookedTimestamp: booked } = transfer;
+    const dated = withEffectiveValueDay(transfer, booked, account.id, lender?.timestamp);
+    const dates = datesOfLine(dated, booked, day, institution.firstDay);
     const { other } = partiesOf(transfer, !isDebit, names);
     lines.push({
       ...dates,

@@ -8,7 +8,7 @@ import {
   ownAccountId,
   TransferCode,
 } from '../basics/chart.ts';
-import { type LineTransfer, labelOf, valueDayOf } from './line.ts';
+import { type LineTransfer, labelOf, valueDayOf, withEffectiveValueDay } from './line.ts';
 
 const account = (name: keyof typeof BorrowerCode, party = 7n) =>
   borrowerAccountId(1, party, BorrowerCode[name]);
@@ -49,6 +49,18 @@ it("prefers a note's value day to the business day, also once the note is erased
   expect(valueDayOf({ ...PAYMENT, note }, 1, 1)).toBe('2026-01-31');
   expect(valueDayOf(PAYMENT, 1, 1)).toBe('1970-01-02');
   expect(valueDayOf(PAYMENT, null, 0)).toBeNull();
+});
+
+it("prints a note's value day on an account that bears interest only if interest follows it", () => {
+  const plain = { ...PAYMENT, code: 1, note: { valueDay: '1970-01-02' } };
+  const shown = (booking: LineTransfer, accountId: bigint, limitSince: bigint | undefined) =>
+    valueDayOf(withEffectiveValueDay(booking, 100n, accountId, limitSince), 5, 1);
+  const current = account('current');
+  expect(shown(plain, current, undefined)).toBe('1970-01-02');
+  expect(shown(plain, current, 99n)).toBe('1970-01-06');
+  // A limit that is granted later leaves the statement as it was.
+  expect(shown(plain, current, 101n)).toBe('1970-01-02');
+  expect(shown({ ...plain, code: TransferCode.datedCredit }, current, 99n)).toBe('1970-01-02');
 });
 
 it('names a loan that has a number, and the day from which its payment counts', () => {

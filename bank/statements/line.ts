@@ -234,6 +234,24 @@ export function valueDayOf(
   return formatDay(Math.min(Math.max(userData32, firstDay), booked ?? DAY_MAX));
 }
 
+/**
+ * Returns a transfer without its note's value day if the account bears interest, which ignores that
+ * day unless `creditAsOf` booked the transfer. A statement must not print a value date that has no
+ * effect. Savings bear interest, and so does a current account from its first overdraft limit on.
+ * `limitSince` is the timestamp at which that limit was granted.
+ */
+export function withEffectiveValueDay<Booking extends LineTransfer>(
+  booking: Booking,
+  booked: bigint,
+  accountId: bigint,
+  limitSince: bigint | undefined,
+): Booking {
+  const bearsInterest =
+    hasIdEnd(accountId, IdEnd.deposit) || (limitSince !== undefined && limitSince < booked);
+  if (!bearsInterest || !booking.note || booking.code === TransferCode.datedCredit) return booking;
+  return { ...booking, note: { ...booking.note, valueDay: '' } };
+}
+
 export interface LineDates {
   readonly bookingDay: string;
   readonly valueDay: string;

@@ -154,7 +154,7 @@ async function print(
   );
   if (flags.json) {
     for await (const row of rows) {
-      const dates = calendar && (await datesOf(calendar, account, row));
+      const dates = calendar && (await datesOf({ calendar, account, lender }, row));
       const description = labelOf(row) ?? undefined;
       await printLine(toJson({ ...row, ...seenBy(accountId, row), ...dates, description }), signal);
     }
@@ -171,6 +171,7 @@ async function print(
     const { isCut: isTruncated } = found;
     let statement: AccountStatement = {
       account,
+      lender,
       ledger,
       calendar,
       period: kept(account, period),

@@ -32,9 +32,10 @@ const ENTRIES_MAX = 100_000;
  */
 export async function printCamt053(
   client: EvenkeelClient,
-  { account, ledger, calendar, period, rows, limit: limitOf }: AccountStatement,
+  statement: AccountStatement,
   signal: AbortSignal,
 ): Promise<void> {
+  const { account, ledger, calendar, period, rows, limit: limitOf } = statement;
   const currency = currencyOf(ledger);
   if (currency === null || ledger.scale > SCALE_MAX) {
     throw new MisuseError(
@@ -52,7 +53,7 @@ export async function printCamt053(
     }
     const { isDebit, balance, change } = seenBy(account.id, row);
     opening ??= balance - change;
-    entries.push({ booking: row, isCredit: !isDebit, ...(await datesOf(calendar, account, row)) });
+    entries.push({ booking: row, isCredit: !isDebit, ...(await datesOf(statement, row)) });
     others.push(otherOf(account, row));
   }
   opening ??= balanceOf(await period.opening());

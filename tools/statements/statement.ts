@@ -1,6 +1,11 @@
 import { dayOfBooking } from '../../bank/institution/calendar.ts';
 import { inChunks } from '../../bank/statements/chunks.ts';
-import { datesOfLine, type LineDates, labelOf } from '../../bank/statements/line.ts';
+import {
+  datesOfLine,
+  type LineDates,
+  labelOf,
+  withEffectiveValueDay,
+} from '../../bank/statements/line.ts';
 import { AccountNames } from '../../bank/statements/names.ts';
 import { type NameDirectory, partiesOf, shownName } from '../../bank/statements/parties.ts';
 import { balanceOf, otherOf, seenBy } from '../../bank/statements/rows.ts';
@@ -22,6 +27,8 @@ import { ifReadable } from './readable.ts';
 /** An account statement from a running cluster, ready to be printed. */
 export interface AccountStatement {
   readonly account: Account;
+  /** The account that funds the overdraft limit, if there is one. */
+  readonly lender: Account | undefined;
   readonly ledger: Ledger;
   readonly calendar: LedgerCalendar | null;
   readonly period: NamedPeriod;
@@ -51,8 +58,7 @@ const AMOUNT_COLUMNS = [2, 3];
  * the ledger has none.
  */
 export async function datesOf(
-  calendar: LedgerCalendar | null,
-  account: Account,
+  { calendar, account, lender }: Pick<AccountStatement, 'calendar' | 'account' | 'lender'>,
   row: AccountTransfer,
 ): Promise<LineDates> {
   if (calendar === null || calendar === 'utc')
@@ -62,7 +68,8 @@ export async function datesOf(
   const isSpread = (account.flags & AccountFlag.spread) !== 0;
   const unit = institution.unitOf(isSpread ? otherOf(account, row) : account.id);
   const businessDay = await dayOfBooking(institution, unit, row.bookedTimestamp, today);
-  return datesOfLine(row, row.bookedTimestamp, businessDay, institution.firstDay);
+  const dated = withEffectiveValueDay(row, row.bookedTimestamp, account.id, lender?.timestamp);
+  return datesOfLine(dated, row.bookedTimestamp, businessDay, institution.firstDay);
 }
 
 /**
@@ -71,9 +78,10 @@ export async function datesOf(
  */
 export async function printStatement(
   client: EvenkeelClient,
-  { account, ledger, calendar, period, rows, only, isTruncated, limit }: AccountStatement,
+  statement: AccountStatement,
   signal: AbortSignal,
 ): Promise<void> {
+  const { account, ledger, calendar, period, rows, only, isTruncated, limit } = statement;
   const amount = (minor: bigint) => amountText({ ledgers: [ledger] }, ledger.number, minor);
   // A ledger whose calendar can't be read may be an institution's.
   const names = new AccountNames(client, calendar !== 'utc');
@@ -91,8 +99,7 @@ export async function printStatement(
   const first = next.done ? undefined : next.value[0]!;
   const seen = first && (only === null || isTruncated) ? seenBy(account.id, first) : null;
   const opening = seen === null ? balanceOf(await period.opening()) : seen.balance - seen.change;
-  const from =
-    first && isTruncated ? (await datesOf(calendar, account, first)).bookingDay : period.from;
+  const from = first && isTruncated ? (await datesOf(statement, first)).bookingDay : period.from;
   const head = [
     `Account          ${shownName(names.namesOf(account.id)) ?? formatId(account.id)}`,
     `Currency         ${currencyOf(ledger)}`,
@@ -108,7 +115,7 @@ export async function printStatement(
       const chunk = next.value;
       await tryToRead(chunk.flatMap((row) => (labelOf(row) ? [] : otherOf(account, row))));
       for (const row of chunk) {
-        const { bookingDay, valueDay } = await datesOf(calendar, account, row);
+        const { bookingDay, valueDay } = await datesOf(statement, row);
         const { change, balance, isDebit } = seenBy(account.id, row);
         closing = balance;
         const texts = textsOf(row, !isDebit, names).map(cellText);

@@ -24,8 +24,8 @@ export interface BankRecords {
   readonly names: AccountNames;
   readonly notes: BundleNotes;
   /**
-   * The overdraft limits at the start of the audit export's period. A limit is lent to a customer's
-   * account by a companion account, whose `ledger/id` is the key.
+   * The overdraft limits at the start of the audit export's period, for the accounts that had ever had
+   * one. A limit is lent to a customer's account by a companion account, whose `ledger/id` is the key.
    */
   readonly limits: ReadonlyMap<string, bigint>;
 }
@@ -89,7 +89,8 @@ export async function recordsFromBundle(bundle: Bundle, pause: Pause): Promise<B
 function limitsIn(bundle: Bundle): Map<string, bigint> {
   const limits = new Map<string, bigint>();
   for (const { id, ledger, opening } of accountsOf(bundle))
-    if (isLimitId(id)) limits.set(`${ledger}/${id}`, debitBalance(opening));
+    if (isLimitId(id) && opening.debitsPosted > 0n)
+      limits.set(`${ledger}/${id}`, debitBalance(opening));
   return limits;
 }
 

@@ -1,5 +1,5 @@
 import { formatDay } from '../../../bank/basics/dates.ts';
-import { datesOfLine, utcDayOf } from '../../../bank/statements/line.ts';
+import { datesOfLine, utcDayOf, withEffectiveValueDay } from '../../../bank/statements/line.ts';
 import { balanceOf } from '../../../bank/statements/rows.ts';
 import { limitAccountId } from '../../../client/index.ts';
 import { timeText } from '../../terminal/time.ts';
@@ -54,6 +54,13 @@ export function* camt053(
       lastDay,
     };
   };
+  const firstLimitTime = (account: Buffer): bigint | undefined => {
+    const [first] = postings.of(account, 'limit');
+    if (first === undefined) return undefined;
+    const leg = units.get(first.unit)!;
+    leg.goTo(first.entry);
+    return leg.booked;
+  };
   const writers = new Map<number, ReturnType<typeof writerOf>>();
   try {
     // Ids are deterministic: equal for the same bundle and scope, and different otherwise.
@@ -69,7 +76,9 @@ export function* camt053(
       // Neither the schema nor an importer checks that the entries add up, so check it here.
       if (balanceOf(account.opening) + change !== balanceOf(account.closing))
         throw balanceMismatch(accountId);
-      const lent = limits.get(`${number}/${limitAccountId(accountId)}`) ?? 0n;
+      const openingLimit = limits.get(`${number}/${limitAccountId(accountId)}`);
+      const lent = openingLimit ?? 0n;
+      const limitSince = openingLimit === undefined ? firstLimitTime(key) : 0n;
       yield writer.header({
         id: camtId(`${source} statement ${accountId} ${number}`),
         made,
@@ -86,7 +95,8 @@ export function* camt053(
         const { booked } = leg;
         const booking = bookingOf(leg, notes);
         const businessDay = days.of(number, unit, booked);
-        const dates = datesOfLine(booking, booked, businessDay, days.firstOf(number));
+        const dated = withEffectiveValueDay(booking, booked, accountId, limitSince);
+        const dates = datesOfLine(dated, booked, businessDay, days.firstOf(number));
         yield writer.entry({ booking, isCredit: isCredit === 1, ...dates }, postings.reversals);
       }
       yield STATEMENT_END;

@@ -47,7 +47,7 @@ export class PostingIndex {
       BEGIN`);
     this.#insert = this.#db.prepare('INSERT INTO added VALUES (?, ?, ?, ?, ?, ?)');
     this.#select = this.#db.prepare(
-      "SELECT unit, entry, isCredit FROM posting WHERE account = ? AND part = 'entry' ORDER BY number",
+      'SELECT unit, entry, isCredit FROM posting WHERE account = ? AND part = ? ORDER BY number',
     );
     this.#sum = this.#db
       .prepare(
@@ -82,8 +82,8 @@ export class PostingIndex {
       COMMIT`);
   }
 
-  of(account: Buffer): IterableIterator<PostingRef> {
-    return this.#select.iterate(account) as IterableIterator<PostingRef>;
+  of(account: Buffer, kind: PostingKind = 'entry'): IterableIterator<PostingRef> {
+    return this.#select.iterate(account, kind) as IterableIterator<PostingRef>;
   }
 
   /**
