@@ -2,7 +2,7 @@
 // instalment loans (instalments/) accept the same commands but book them differently, so this file
 // validates each one and dispatches it by the loan's kind.
 
-import { arrearsOf } from './arrears/borrower.ts';
+import { refusalOfNewCredit } from './arrears/borrower.ts';
 import { pastDueOf } from './arrears/past-due.ts';
 import { refuse } from './basics/error.ts';
 import { inParallel } from './basics/in-parallel.ts';
@@ -245,7 +245,9 @@ export async function refundFee(
   if (refund.amount === undefined && !refund.all) refuse('amount', 'missing; give it, or all');
   assertRelief(loan, refund, 'a refund');
   const receipt = await (isLine(loan) ? refundOnLine : refundEvent)(loan, refund);
-  return { ...receipt, interest: await correctForRefund(loan, refund.id) };
+  const fees = refund.fee === undefined ? [] : (await readSchedule(loan)).fees;
+  const chargedOn = fees.find(({ name }) => name === refund.fee)?.day;
+  return { ...receipt, interest: await correctForRefund(loan, refund.id, chargedOn) };
 }
 
 /** Cancels a loan that was never disbursed. For a credit line, sets the limit to 0. */
@@ -382,7 +384,12 @@ async function repriced(loan: Loan, booking: Promise<Receipt>): Promise<Receipt>
  * that is already booked.
  */
 async function assertMayDraw(loan: Loan, order: Order): Promise<void> {
-  const refusal = await arrearsOf(loan.institution, loan.party, loan.contract.product, loan.number);
+  const refusal = await refusalOfNewCredit(
+    loan.institution,
+    loan.party,
+    loan.contract.product,
+    loan.number,
+  );
   if (refusal !== null && !(await isIdBooked(loan, transfersOfDraw(loan, order)[0]!)))
     throw refusal;
 }

@@ -1,6 +1,6 @@
 // Setting and reading a current account's overdraft.
 import { chain, formatId, limitAccountId } from '../client/index.ts';
-import { arrearsOf } from './arrears/borrower.ts';
+import { refusalOfNewCredit } from './arrears/borrower.ts';
 import { pastDueOf } from './arrears/past-due.ts';
 import { blockOn } from './basics/blocked.ts';
 import { TransferCode } from './basics/chart.ts';
@@ -148,6 +148,7 @@ async function book(institution: Institution, request: NewOverdraft): Promise<bo
     const made = Overdraft.newAccount(institution, account.id, product, present.today);
     await createSpare(client, "the overdraft's account", [made]);
     overdraft = (await Overdraft.find(institution, present, party))!;
+    // Version 0 makes this conflict with another order that has created the overdraft first.
     version = { ...(await nextVersion(overdraft)), number: 0 };
   }
   if (changes.length === 0) return isWithinLimits(WHAT, head.id, [await client.transfer(head)]);
@@ -177,6 +178,6 @@ async function assertMayRise(
   const party = account.id >> 64n;
   const refusal =
     blockOn(WHAT, [changeOf(institution, account, 1n)], [account]) ??
-    (await arrearsOf(institution, party, product, 'overdraft'));
+    (await refusalOfNewCredit(institution, party, product, 'overdraft'));
   if (refusal !== null) throw refusal;
 }

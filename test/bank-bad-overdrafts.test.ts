@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import {
   balanceSheet,
   closeAccount,
@@ -18,10 +18,13 @@ import {
   repriceLoans,
   setLimit,
   standingOf,
+  TransferCode,
   workDays,
   writeOff,
   writeOffOverdraft,
 } from '../bank/index.ts';
+import { paymentOf } from '../bank/overdrafts/interest.ts';
+import { Overdraft } from '../bank/overdrafts/overdraft.ts';
 import { block, blockAmount, id, liftOf } from '../client/index.ts';
 import { Random } from '../ledger/testing/random.ts';
 import { message, startOverdraftBanks } from './bank-overdrafts-setup.ts';
@@ -250,6 +253,29 @@ describe('an account beyond its limit', () => {
     });
     expect(await one.set(1n)).toMatchObject({ balance: 92_99n, claim: 0n });
     await bank.liveThrough(35);
+  });
+
+  it('owes its interest once if that is collected while it is written off', async () => {
+    const bank = await bankOf([TERMS], 26);
+    const { institution } = bank;
+    const { party, accountId, spend, standing } = await bank.customer(0n, 2_000_00n);
+    await spend(1_000_00n);
+    const lift = await freeze(bank, accountId);
+    await bank.liveThrough(30).catch(() => {});
+    await lift();
+    const overdraft = (await Overdraft.find(institution, await institution.present(), party))!;
+    const send = institution.client.createTransfers.bind(institution.client);
+    vi.spyOn(institution.client, 'createTransfers').mockImplementation(async (transfers) => {
+      if (transfers.some(({ code }) => code === TransferCode.loss))
+        expect((await send([paymentOf(overdraft, 4_00n)]))[0]!.ok).toBe(true);
+      return send(transfers);
+    });
+    onTestFinished(() => void vi.restoreAllMocks());
+    const owed = (await standing()).interest + 1_000_00n;
+    expect(await writeOffOverdraft(institution, { party, id: id() })).toMatchObject({
+      amount: owed,
+    });
+    expect(await standing()).toMatchObject({ balance: 0n, interest: 0n, claim: owed });
   });
 
   it('without ever having had a limit bears the rate for unarranged overdrafts, also under a late runner', async () => {

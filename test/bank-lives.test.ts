@@ -15,7 +15,7 @@ const SEED = Number(process.env.EVENKEEL_SEED ?? 1);
 const LIVES = Number(process.env.EVENKEEL_LIVES ?? 20);
 const LIVES_A_BANK = 500;
 const LIVES_AT_ONCE = 64;
-const PROMISES = 19;
+const PROMISES = 21;
 
 const { client, newBank } = await startBanks();
 
@@ -25,12 +25,9 @@ async function noteBalances(customers: readonly Customer[]): Promise<void> {
   const balances = new Map(
     (await client.lookupAccounts(ids)).map((one) => [one.id, one.creditsPosted - one.debitsPosted]),
   );
-  const below = (amount: bigint) => (amount < 0n ? -amount : 0n);
-  for (const { accountId, overdrawn, garnishment, balances: history } of customers) {
-    const balance = balances.get(accountId)! + balances.get(limitAccountId(accountId))!;
-    history.push(balance);
-    overdrawn.least += below(balance);
-    overdrawn.most += below(balance - (garnishment?.amount ?? 0n));
+  for (const { accountId, garnished, garnishment, balances: history } of customers) {
+    history.push(balances.get(accountId)! + balances.get(limitAccountId(accountId))!);
+    garnished.push(garnishment?.amount ?? 0n);
   }
 }
 

@@ -274,3 +274,35 @@ it('refunds the overdraft interest that a refunded fee has cost', async () => {
   await bank.liveThrough(34);
   expect(await one.standing()).toMatchObject({ balance: 0n, interest: 0n });
 });
+
+it.each([
+  ['by name, the older first', ['fee-1', 'fee-2'], [29_00n, 9_00n]],
+  ['by amount, the newer first', [undefined, undefined], [9_00n, 29_00n]],
+])('refunds two equal fees %s, each as of its own payment', async (_, names, interests) => {
+  const bank = await bankOf([TERMS], 0);
+  const one = await bank.customer(0n, 5_000_00n);
+  const asked = {
+    party: one.party,
+    number: 1,
+    product: 1,
+    principal: 100_00n,
+    count: 1,
+    every: 12,
+  };
+  const { loan } = await openInstalmentLoan(bank.institution, { ...asked, step: 'months' });
+  await draw(loan, { id: id(), amount: 100_00n });
+  await one.spend(100_00n);
+  // The fees are paid on days 1 and 21 of a month that ends with day 29, and cost 1.00 a day each.
+  for (const day of [0, 20]) {
+    await bank.liveThrough(day);
+    await chargeFee(loan, { id: id(), amount: 1_000_00n });
+  }
+  await bank.liveThrough(32);
+  const refunded = [];
+  for (const fee of names)
+    refunded.push(
+      (await refundFee(loan, { id: id(), amount: 1_000_00n, fee, note: { text: 'Ours' } }))
+        .interest,
+    );
+  expect(refunded).toEqual(interests);
+});

@@ -17,7 +17,7 @@ import { pastDueOf } from './past-due.ts';
  * - If the product has no `graceDays`, a draw on loan number 0 ignores that loan's own arrears. So
  *   a bank that has only such loans (version 0) needs no read.
  */
-export async function arrearsOf(
+export async function refusalOfNewCredit(
   institution: Institution,
   party: bigint,
   product: number,

@@ -44,7 +44,7 @@ export function formatDay(day: Day): string {
 
 /**
  * Parses 2026-01-31 or 20260131. Throws `bad_input`, naming `field`, unless the text is a date
- * after 1970-01-01, or with `mayBeEarlier` any other than that.
+ * after 1970-01-01, or, with `mayBeEarlier`, before it.
  */
 export function parseDay(field: string, text: string, mayBeEarlier = false): Day {
   const extended = text.replace(/^(\d{4})(\d\d)(\d\d)$/, '$1-$2-$3');

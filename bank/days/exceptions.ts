@@ -64,11 +64,11 @@ export async function refusedOn(
 }
 
 /**
- * Lists the credits that these accounts got on the closed `day` with an earlier value day. `accounts`
+ * Records the credits that these accounts got on the closed `day` with an earlier value day. `accounts`
  * has, for each account, the last day on which such a credit would have changed its interest. The
  * accounts must be in one unit, and few enough for one call.
  */
-export async function enterValueDated(
+export async function recordUncorrectedCredits(
   institution: Institution,
   day: Day,
   accounts: ReadonlyMap<bigint, Day>,

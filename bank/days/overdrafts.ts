@@ -31,7 +31,7 @@ import {
 } from '../overdrafts/use.ts';
 import { type AccrualState, accrualGap } from './accrual-gap.ts';
 import type { DayTally } from './charging.ts';
-import { enterValueDated } from './exceptions.ts';
+import { recordUncorrectedCredits } from './exceptions.ts';
 import type { WorkPace } from './pace.ts';
 import type { StrayFilter } from './strays.ts';
 import type { DayInterest } from './totals.ts';
@@ -165,7 +165,7 @@ export async function workOverdrafts(
     const newest = recorded[i]!.at(-1);
     return newest ? [[current.id, newest.amount > 0n ? day : newest.day - 1] as const] : [];
   });
-  await enterValueDated(institution, day, new Map(lastUsed));
+  await recordUncorrectedCredits(institution, day, new Map(lastUsed));
 }
 
 /**

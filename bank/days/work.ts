@@ -31,7 +31,7 @@ import {
   UnitBatcher,
 } from './charging.ts';
 import { LoanCollector } from './collecting.ts';
-import { enterValueDated, refusedOn } from './exceptions.ts';
+import { recordUncorrectedCredits, refusedOn } from './exceptions.ts';
 import { overdraftsAmong, workOverdrafts } from './overdrafts.ts';
 import type { WorkPace } from './pace.ts';
 import { DayProgress, DayStage } from './progress.ts';
@@ -218,7 +218,7 @@ async function workDeposits(work: DayWork, code: number): Promise<void> {
       else if (mayBeOwed(deposit, day)) owed.push(deposit);
     }
     for (const ids of batchesOf(savings, BATCH_LOANS))
-      await enterValueDated(work.institution, day, new Map(ids.map((id) => [id, day])));
+      await recordUncorrectedCredits(work.institution, day, new Map(ids.map((id) => [id, day])));
     await posting.add(due);
     await closed.add(owed);
     work.onProgress();
@@ -276,11 +276,19 @@ async function chargeOverdrafts(work: DayWork): Promise<void> {
  * Gives an overdraft without a limit to each current account that is overdrawn and has none, if a
  * product is meant for that. This reads all current accounts.
  */
-async function openUnarranged({ institution, present, day, progress }: DayWork): Promise<void> {
+async function openUnarranged({
+  institution,
+  present,
+  day,
+  progress,
+  outcomes,
+}: DayWork): Promise<void> {
   const product = unarrangedProductOn(present.terms, day);
   if (product === undefined) return;
   await progress.scan(DayStage.unarranged, BorrowerCode.current, (accounts) =>
-    openOverdrawn(institution, accounts, product, day),
+    openOverdrawn(institution, accounts, product, day, (id, why) =>
+      outcomes.strays.addAccount(id, why),
+    ),
   );
 }
 

@@ -123,7 +123,9 @@ async function book(
     userData128: BigInt(fingerprintOf(request)),
     userData32: checked.asOf,
   };
-  const others = needsOverdraft(request) ? await overdraftOf(request, account, checked, scope) : [];
+  const others = needsOverdraft(request)
+    ? await prepareOverdraft(request, account, checked, scope)
+    : [];
   // Stored ids derive from this name, so it must never change.
   const once = { day: checked.asOf, name: `the import of account ${account}`, account };
   const result = await bookOnce(institution, once, head, [...others, ...blocks()]);
@@ -132,7 +134,7 @@ async function book(
 }
 
 /** Creates an imported account's overdraft, and builds the transfers of its limit, arrears and interest. */
-async function overdraftOf(
+async function prepareOverdraft(
   request: RunningAccount,
   id: bigint,
   { asOf }: ImportedAccount,
@@ -161,7 +163,7 @@ async function overdraftOf(
     ...(arrearsSince < present.today
       ? [{ ...excess, id: withDay(institution.clock.newId(), arrearsSince) }]
       : []),
-    ...interestOf(overdraft, request, exactOf(request) + since, scope),
+    ...accruedInterestTransfers(overdraft, request, exactOf(request) + since, scope),
   ];
 }
 
@@ -169,7 +171,7 @@ async function overdraftOf(
  * Builds the transfers that take over an overdraft's `exact` accrued interest. It goes into the month's
  * charge, which on a month's first day is due at once.
  */
-function interestOf(
+function accruedInterestTransfers(
   overdraft: Overdraft,
   { blocked }: RunningAccount,
   exact: bigint,
@@ -216,6 +218,7 @@ function productFor(
 ): number | null {
   const unarranged = limit === 0n ? unarrangedProductOn(present.terms, present.today) : undefined;
   return productOf(institution, present, existing, {
+    // Any limit above 0 demands a product.
     limit: 1n,
     product: product ?? unarranged,
   });

@@ -152,7 +152,8 @@ export class LoanImport {
     const institution = this.#institution;
     const stale = staleDay(institution, (await institution.present()).today, 'an import', 0);
     if (stale !== null) throw stale;
-    await (loans.some(({ accrued }) => accrued !== undefined)
+    // Release 0.5.0 knows no accrued interest, and would size a schedule without its arrears.
+    await (loans.some(({ accrued, sizedOver }) => (accrued ?? sizedOver) !== undefined)
       ? needVersion(institution, 4)
       : needVersion2(institution));
     await createCoded(institution, [['migration', this.#code]]);

@@ -21,7 +21,7 @@ import { historiesThrough } from './use.ts';
 export interface OverdraftCharge extends InterestCharge {
   /** The part of `amount` for days on non-accrual, which is no income until it is paid. */
   readonly suspended: bigint;
-  /** The part of `amount` by which corrected value dates differ from the accruals, usually below 0. */
+  /** The interest by corrected value dates minus the accrued interest. It is usually negative. */
   readonly corrected: bigint;
 }
 
@@ -118,6 +118,15 @@ export function paymentOf(overdraft: Overdraft, amount: bigint, flags = 0): NewT
   const [current, due] = [overdraft.account('current'), overdraft.account('interestDue')];
   const payment = overdraft.transfer(TransferCode.overdraftInterest, current, due, amount);
   return { ...payment, flags: TransferFlag.balancingCredit | flags };
+}
+
+/**
+ * Builds the transfer that follows a credit of up to `amount` to the interest account. Collections take no
+ * lock, so one may have come in between. This then passes the surplus to the current account, and else moves 0.
+ */
+export function surplusOf(overdraft: Overdraft, code: number, amount: bigint): NewTransfer {
+  const [due, current] = [overdraft.account('interestDue'), overdraft.account('current')];
+  return { ...overdraft.transfer(code, due, current, amount), flags: TransferFlag.balancingDebit };
 }
 
 /** An overdraft's interest for all closed days that has not been collected. */

@@ -4,6 +4,7 @@ import { debitBalance } from '../basics/chart.ts';
 import { createSpare } from '../basics/create-accounts.ts';
 import type { Day } from '../basics/dates.ts';
 import { bookOnce } from '../basics/derived-id.ts';
+import { isOfOneCustomer } from '../basics/error-scope.ts';
 import { currentIdsOf } from '../customers/current.ts';
 import type { Institution } from '../institution/institution.ts';
 import { type Terms, termsOn } from '../interest/terms.ts';
@@ -11,6 +12,7 @@ import { shiftRecords, shiftsOf } from '../interest/value-shifts.ts';
 import { principalsSince } from '../loans/uncharged.ts';
 import { createLender } from './limit.ts';
 import { Overdraft } from './overdraft.ts';
+import { assertCharted } from './product.ts';
 import { useOf, useRecordOf } from './use.ts';
 
 /** Returns the lowest product whose terms on `day` are for unarranged overdrafts, if there is one. */
@@ -30,6 +32,7 @@ export async function openOverdrawn(
   accounts: readonly Account[],
   product: number,
   day: Day,
+  onRefused: (accountId: bigint, why: string) => void,
 ): Promise<void> {
   const isOverdrawn = (one: Account) =>
     debitBalance(one) > 0n && currentIdsOf(institution, one.id >> 64n).includes(one.id);
@@ -37,13 +40,21 @@ export async function openOverdrawn(
     const [present, party] = [await institution.present(), account.id >> 64n];
     let overdraft = await Overdraft.find(institution, present, party);
     if (overdraft === null) {
-      await createLender(institution, account);
-      const made = Overdraft.newAccount(institution, account.id, product, day);
-      await createSpare(institution.client, "the overdraft's account", [made]);
+      try {
+        await assertCharted(institution);
+        await createLender(institution, account);
+        const made = Overdraft.newAccount(institution, account.id, product, day);
+        await createSpare(institution.client, "the overdraft's account", [made]);
+      } catch (error) {
+        if (!isOfOneCustomer(error)) throw error;
+        onRefused(account.id, `is overdrawn, and gets no overdraft: ${error.message}`);
+        continue;
+      }
       overdraft = (await Overdraft.find(institution, present, party))!;
     }
     const cut = await institution.controlRecords.cutOf(day, overdraft.unit);
-    if (overdraft.openedOn === day && overdraft.timestamp > cut) await backdate(overdraft);
+    if (overdraft.openedOn === day && overdraft.timestamp > cut)
+      await recordDaysBeforeOpening(overdraft);
   }
 }
 
@@ -51,7 +62,7 @@ export async function openOverdrawn(
  * Books the days from an overdraft's first day until the creation of its account, which end-of-day
  * processing doesn't see. They count as corrected value dates, so the first charge includes them.
  */
-async function backdate(overdraft: Overdraft): Promise<void> {
+async function recordDaysBeforeOpening(overdraft: Overdraft): Promise<void> {
   const { institution, openedOn: first, unit, timestamp } = overdraft;
   const { today } = await institution.present();
   const createdOn = await institution.controlRecords.dayOf(unit, timestamp, first, today);

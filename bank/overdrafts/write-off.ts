@@ -25,7 +25,7 @@ import {
 } from '../loans/order.ts';
 import { nextVersion, READ_AGAIN, sendAsVersion, untilBooked } from '../loans/version.ts';
 import { headOfWriteOff, type WriteOff } from '../loans/write-off.ts';
-import { unpaidInterestOf } from './interest.ts';
+import { surplusOf, unpaidInterestOf } from './interest.ts';
 import { type AccountFunds, readFunds } from './limit.ts';
 import { transfersToLimit } from './limit-cut.ts';
 import { Overdraft } from './overdraft.ts';
@@ -71,12 +71,13 @@ export async function writeOffOverdraft(
       const [due, suspense] = [overdraft.account('interestDue'), overdraft.account('suspense')];
       const debt = unpaid.interest - funds.balance;
       const debts = [
-        // The money passes through the interest account, by which statements know it as the bank's.
+        // The money passes through the interest account, so that statements label it 'Written off'.
         overdraft.transfer(TransferCode.loss, due, funds.account.id, -funds.balance),
         overdraft.transfer(TransferCode.loss, losses, due, debt),
         // Interest in suspense never was income, so it is no loss.
         overdraft.transfer(TransferCode.suspended, suspense, losses, suspended + unpaid.suspended),
         claimTransfer(overdraft, debt),
+        surplusOf(overdraft, TransferCode.loss, unpaid.interest),
       ].filter(({ amount }) => amount > 0n);
       return [...unpaid.charging, ...debts];
     },

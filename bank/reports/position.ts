@@ -55,10 +55,10 @@ export interface PositionScope {
   /** The day's cut-off in the unit. */
   readonly cut: bigint;
   /**
-   * Adds to the totals of an account code, with debits positive. `exactInBooks` is the contract's share
+   * Adds to the totals of an account code, with debits positive. `unroundedAccrual` is the contract's share
    * of a code for accrued interest, in fractions of a minor unit.
    */
-  tally(code: number, listed: bigint, exactInBooks?: bigint): void;
+  tally(code: number, listed: bigint, unroundedAccrual?: bigint): void;
 }
 
 const READS_AT_ONCE = 32;

@@ -51,7 +51,7 @@ interface Cursor {
   /** The least timestamp of the page's accounts. */
   readonly from: bigint;
   /** By account code: the listed amounts, and the books' in fractions of a minor unit. */
-  readonly sums: Map<number, [listed: bigint, exactInBooks: bigint]>;
+  readonly sums: Map<number, [listed: bigint, unroundedAccrual: bigint]>;
 }
 
 const ACCOUNTS_A_PAGE = 512;
@@ -71,9 +71,9 @@ export async function listPositions(
   const { day, from, sums } = cursor;
   const unit = units[cursor.unit]!;
   const [present, cut] = [await institution.present(), await controlRecords.cutOf(day, unit)];
-  const tally: PositionScope['tally'] = (code, listed, exactInBooks = listed * EXACT_UNIT) => {
+  const tally: PositionScope['tally'] = (code, listed, unroundedAccrual = listed * EXACT_UNIT) => {
     const [all = 0n, exact = 0n] = sums.get(code) ?? [];
-    sums.set(code, [all + listed, exact + exactInBooks]);
+    sums.set(code, [all + listed, exact + unroundedAccrual]);
   };
   const scope = { institution, present, day, cut, tally };
   const query = { unit, ledger: ledger.number, from, at: cut, limit: ACCOUNTS_A_PAGE };

@@ -55,7 +55,11 @@ const LABELS: Readonly<Record<number, Readonly<Record<number, string>>>> = {
     [feesDue]: 'Fee',
   },
   [TransferCode.charge]: { [interestDue]: 'Interest', [overdraftInterest]: 'Overdraft interest' },
-  [TransferCode.refund]: { [accrued]: 'Interest refunded', [interestIncome]: 'Interest refunded' },
+  [TransferCode.refund]: {
+    [accrued]: 'Interest refunded',
+    [interestIncome]: 'Interest refunded',
+    [overdraftInterest]: 'Interest refunded',
+  },
   [TransferCode.total]: { [interestIncome]: 'Interest accrued' },
   [TransferCode.backdatedDraw]: { [cash]: 'Loan drawn' },
   [TransferCode.backdatedRepayment]: { [cash]: 'Paid in' },

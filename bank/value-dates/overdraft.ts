@@ -11,7 +11,7 @@ import { carryAfter, type DatedAmount, shiftRecords, shiftsOf } from '../interes
 import { chargedSoFar, isCharge } from '../loans/charged.ts';
 import { transfersOfRepricing } from '../loans/reprice.ts';
 import { OverdraftHistory, principalOver } from '../overdrafts/history.ts';
-import { bookCharges } from '../overdrafts/interest.ts';
+import { bookCharges, surplusOf } from '../overdrafts/interest.ts';
 import type { Overdraft } from '../overdrafts/overdraft.ts';
 import { repriceOverdraft } from '../overdrafts/reprice.ts';
 import { historiesThrough } from '../overdrafts/use.ts';
@@ -61,6 +61,7 @@ export async function correctOverdraft(
       overdraft.account('current'),
       replayed.refund - uncollected,
     ),
+    surplusOf(overdraft, TransferCode.refund, uncollected),
   ].filter(({ amount }) => amount > 0n);
 
   // Charges use the rates in force then, so retroactive rates need their own correction.
@@ -71,6 +72,7 @@ export async function correctOverdraft(
     (day) => is.owedOn(day) - was!.owedOn(day),
   );
   const rates = withBackdated(terms, backdated, contract.product);
+  // Keep the repricing's charge and refund, and drop its payment.
   const repricing = transfersOfRepricing(overdraft, terms, rates, change, present).slice(0, 2);
   const repriced = BigInt.asIntN(128, repricing[0]!.userData128!);
   const records = shiftRecords(replayed, (code) => overdraft.record(code));

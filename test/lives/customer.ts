@@ -4,6 +4,7 @@ import {
   bookRepayment,
   closeAccount,
   closeDeposit,
+  creditAsOf,
   type Deposit,
   depositStandingOf,
   type Institution,
@@ -15,8 +16,10 @@ import {
   overdraftOf,
   previewClose,
   readSchedule,
+  recoverOverdraft,
   setOverdraft,
   TransferCode,
+  writeOffOverdraft,
 } from '../../bank/index.ts';
 import { blockAmount, chain, id, liftOf, type NewTransfer } from '../../client/index.ts';
 import { OVERDRAFT_PRODUCT, type Plan } from './plan.ts';
@@ -35,8 +38,10 @@ export class Customer {
   waived = 0n;
   /** The own money on the current account at the end of each closed day. */
   readonly balances: bigint[] = [];
-  /** The sums of what was overdrawn at the end of each day, without a garnishment and with it. */
-  readonly overdrawn = { least: 0n, most: 0n };
+  /** The amount that was garnished at the end of each closed day. */
+  readonly garnished: bigint[] = [];
+  /** The overdraft interest that a late credit has refunded. */
+  #interestRefunded = 0n;
   garnishment: NewTransfer | null = null;
   accountId!: bigint;
   loan!: Loan;
@@ -72,6 +77,16 @@ export class Customer {
     if (amount > 0n) this.cameIn += amount;
     else this.wentOut -= amount;
     return true;
+  }
+
+  /** Credits money as of an earlier day, which counts from the first day. */
+  async creditLate(amount: bigint, day: number): Promise<void> {
+    const { institution, accountId, balances } = this;
+    const valueDay = institution.firstDay + day;
+    const { interest } = await creditAsOf(institution, { id: id(), accountId, amount, valueDay });
+    this.cameIn += amount;
+    this.#interestRefunded += interest;
+    for (let i = day; i < balances.length; i += 1) balances[i]! += amount;
   }
 
   /** Brings the money along, and gives the order's id. */
@@ -132,7 +147,7 @@ export class Customer {
   }
 
   /** Pays off the loan and the overdraft, takes the rest away, and gives what the life has cost. */
-  async leave(same: Same): Promise<bigint> {
+  async leave(same: Same, goesBad: boolean): Promise<bigint> {
     const { institution, party } = this;
     const { payOff } = await this.schedule();
     if (payOff > 0n) await this.repay(payOff);
@@ -141,7 +156,14 @@ export class Customer {
     await this.closeDeposit(same);
     const { balance, interest } = await overdraftOf(institution, party);
     const rest = balance - interest;
+    const isWrittenOff = goesBad && balance < 0n;
+    if (isWrittenOff) {
+      const { amount } = await writeOffOverdraft(institution, { party, id: id() });
+      same('the whole debt is written off', amount, -rest);
+      same('nothing is spent after a write-off', await this.transfer(-1n), false);
+    }
     if (rest < 0n) await this.transfer(-rest);
+    if (isWrittenOff) await recoverOverdraft(institution, { party, id: id(), amount: -rest });
     const { paidOut } = await closeAccount(institution, { party });
     same('the balance less the interest so far is paid out', paidOut, rest < 0n ? 0n : rest);
     this.wentOut += paidOut;
@@ -152,7 +174,7 @@ export class Customer {
       ({ fees, interest, principal }) => fees + interest + principal,
     );
     const ofLoan = sumOf(paid) - schedule.drawn!.amount;
-    const ofOverdraft = await this.#overdraftInterest(same);
+    const ofOverdraft = await this.#overdraftInterest(same, isWrittenOff ? interest : 0n);
     const charges = ofLoan - this.refunded + ofOverdraft + ending!.penalty;
     same(
       'what left is what came in, plus interest, less charges',
@@ -162,12 +184,15 @@ export class Customer {
     return this.cameIn - this.wentOut;
   }
 
-  /** Each of the three postings is rounded. */
-  async #overdraftInterest(same: Same): Promise<bigint> {
+  /** Each of the three postings is rounded. Interest that was refunded has cost under a twentieth meanwhile. */
+  async #overdraftInterest(same: Same, writtenOff: bigint): Promise<bigint> {
     const query = { code: TransferCode.overdraftInterest };
     const rows = await Array.fromAsync(this.institution.client.statement(this.accountId, query));
-    const interest = sumOf(rows.map(({ amount }) => amount));
-    const [least, most] = [this.overdrawn.least / 1_000n - 2n, this.overdrawn.most / 1_000n + 2n];
+    const interest = sumOf(rows.map(({ amount }) => amount)) + writtenOff - this.#interestRefunded;
+    const costOf = (balances: bigint[]) =>
+      sumOf(balances.map((one) => (one < 0n ? -one : 0n))) / 1_000n;
+    const least = costOf(this.balances) - 2n - this.#interestRefunded / 20n;
+    const most = costOf(this.balances.map((one, day) => one - this.garnished[day]!)) + 2n;
     const nearest = interest < least ? least : interest > most ? most : interest;
     same('an overdraft costs its rate on what was used', interest, nearest);
     return interest;

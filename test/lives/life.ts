@@ -66,6 +66,7 @@ export class Life {
     await this.#checkQuote();
     if (day === DAYS) return this.#leave();
     await this.#spend();
+    await this.#creditLate();
     await this.#garnish();
     await this.#cutLimit();
     if (day === plan.deposit.closedOn) await this.#both((one) => one.closeDeposit(this.#same));
@@ -109,6 +110,13 @@ export class Life {
     for (const { day, amount } of this.plan.transfers)
       if (day === this.#day && amount !== 0n && (await this.own.transfer(amount)))
         this.#same('the twin can spend as much', await this.twin.transfer(amount), true);
+  }
+
+  async #creditLate(): Promise<void> {
+    const { lateCredit } = this.plan;
+    if (lateCredit?.day !== this.#day) return;
+    const { amount, daysLate } = lateCredit;
+    await this.#both((one) => one.creditLate(amount, Math.max(0, this.#day - daysLate)));
   }
 
   async #garnish(): Promise<void> {
@@ -239,8 +247,8 @@ export class Life {
         this.#same('paying on time costs no late charge', (await one.schedule()).lateCharges, 0n),
       );
     const [own, twin] = await Promise.all([
-      this.own.leave(this.#same),
-      this.twin.leave(this.#same),
+      this.own.leave(this.#same, this.plan.goesBad),
+      this.twin.leave(this.#same, this.plan.goesBad),
     ]);
     this.cost = own + twin;
     if (this.plan.twin.extra === null) this.#same('an undone order costs nothing', twin, own);

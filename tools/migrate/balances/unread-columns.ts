@@ -19,7 +19,7 @@ const HARMLESS =
 const NUMERIC =
   /^\P{L}*[1-9]\P{L}*$|\d[.,]\d\d|\d{4}|\d ?%|\d[- ]?[a-z]{3}[- ]?\d|(week|month|quarter|year|annual)(s|ly)\b/iu;
 
-/** Matches a yes or a no. A lone F is neither, because it may be a gender. */
+/** Matches a yes or a no. A lone F counts as blank, because it may be a gender. */
 const FLAG =
   /^(y|n|yes|no|t|true|false|x|✓|✔|on|off|j|ja|nein|nee|oui|non|s[ií]|sim|n[aã]o|tak|nie|да|нет|是|否)$/iu;
 /** Matches a state that restricts an account. */
