@@ -42,7 +42,7 @@ export const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   'tools/feed': ['tools/backup', 'server/system', 'server/core', 'client', 'proto'],
   'tools/witness': ['tools/terminal', 'server/system', 'ledger'],
   'tools/promote': ['tools/terminal', 'package', 'proto', ...SERVER],
-  'tools/migrate': ['tools/terminal', 'bank', 'client', 'proto'],
+  'tools/migrate': ['tools/statements', 'tools/terminal', 'bank', 'client', 'proto'],
   'tools/salvage': ['tools/promote', 'tools/terminal', ...SERVER, 'client', 'bank'],
   'tools/doctor': [...SERVER, 'proto'],
   'tools/health': ['server/system', 'consensus', 'client'],

@@ -76,7 +76,7 @@ it('help marks the options that are required, and no others', () => {
 
 it.each([
   ['tr', 'transfer trial-balance'],
-  ['account ', 'create show claim names open close overdraft'],
+  ['account ', 'create show claim names open close overdraft write-off recover credit import'],
   ['account create 7 --ledger EUR --user-data-1', '--user-data-128'],
   ['drill run zone-loss-a', 'zone-loss-and-return'],
   ['drill run --report ', ''],

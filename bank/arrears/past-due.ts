@@ -36,7 +36,7 @@ const FIRST_ROWS = 4;
 /** What a credit line or overdraft owes beyond its limit now, and on which closed days it did. */
 interface Excess {
   readonly amount: bigint;
-  isOverOn(day: Day): boolean;
+  readonly isOverOn: (day: Day) => boolean;
 }
 
 /** Returns the arrears of each loan or overdraft, in order. They must all be in one unit. */

@@ -58,7 +58,7 @@ export interface PositionScope {
    * Adds to the totals of an account code, with debits positive. `unroundedAccrual` is the contract's share
    * of a code for accrued interest, in fractions of a minor unit.
    */
-  tally(code: number, listed: bigint, unroundedAccrual?: bigint): void;
+  readonly tally: (code: number, listed: bigint, unroundedAccrual?: bigint) => void;
 }
 
 const READS_AT_ONCE = 32;

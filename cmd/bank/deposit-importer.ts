@@ -30,7 +30,7 @@ export const DEPOSIT_IMPORTER: Importer<RunningDeposit, RowPlan> = {
       rate: rateField(one.fixedRate),
       variable: one.isVariable,
       ...{ accruedFraction: one.accruedFraction, posted: one.posted, name: one.name },
-      renewed: one.wasRenewed,
+      renewed: one.wasRenewed === undefined ? undefined : one.wasRenewed ? 'yes' : 'no',
       blocks: blockFields(one),
     }));
     return client.bank.importDeposits({ ...shared, deposits });

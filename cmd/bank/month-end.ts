@@ -57,9 +57,11 @@ export function addMonthEnd(report: Command): void {
         forImport === undefined
           ? null
           : await ImportFiles.create(forImport, institution.ledger.scale);
-      await printing((signal) => run(institution, day, flags, files, signal)).finally(() =>
-        files?.removeDraft(),
-      );
+      try {
+        await printing((signal) => run(institution, day, flags, files, signal));
+      } finally {
+        await files?.removeDraft();
+      }
     });
   });
 }
@@ -124,7 +126,8 @@ function rowOf({ ledger }: Institution, { day }: PositionPage, one: Position): s
   ].join();
 }
 
-function jsonOf({ party, rate, maturity, running: _, notImported: __, ...rest }: Position): string {
+function jsonOf(position: Position): string {
+  const { party, rate, maturity, running: _running, notImported: _notImported, ...rest } = position;
   return toJson({
     customer: party,
     ...rest,

@@ -53,7 +53,7 @@ export const LEDGER_HELP: Readonly<Record<string, HelpText>> = {
   'account credit': [
     'credit an account as of an earlier day',
     "Credit a current or savings account as of an earlier day, as for the refund of an unauthorised debit. The difference in interest and tax is booked today, so the customer stands as if the money had come on that day. With --transfer, do the same for a credit that is already booked. 'evenkeel day status' lists those with an earlier value day.",
-    'account credit 7 2,000.00 --value-day 2026-04-01 --text "Direct debit returned"',
+    'account credit 7 2,000.00 --value-day 2026-04-01 --text Refund',
     'account credit --transfer 0x19d4a7c1e2b3c4d5e6f708192a3b4c5d',
   ],
   'account write-off': [

@@ -1,15 +1,16 @@
 import type { Command } from 'commander';
 import { inParallel } from '../../bank/basics/in-parallel.ts';
-import { lendersOf, limitFields } from '../../bank/statements/limits.ts';
 import {
   type Account,
   AccountFlag,
   availableOf,
   type EvenkeelClient,
   type Ledger,
+  ownBalanceOf,
   spreadAccountId,
 } from '../../client/index.ts';
 import { lookUpConsistent } from '../../tools/statements/consistent-accounts.ts';
+import { lendersOf, limitFields } from '../../tools/statements/readable.ts';
 import { FailedError, MisuseError } from '../../tools/terminal/exit.ts';
 import { formatId, parseId, parseLedger, parseWhole } from '../../tools/terminal/parse.ts';
 import { amountText, balanceLines, printOut, toJson } from '../../tools/terminal/show.ts';
@@ -164,7 +165,7 @@ function accountText(
       ? []
       : [`  names    ${names.map((name) => name ?? ERASED_NAME).join(', ')}`]),
     `  ledger   ${account.ledger}, code ${account.code}, flags ${flagsText(account.flags)}`,
-    ...balanceLines(account, amount, lender),
+    ...balanceLines(account, amount, ownBalanceOf(account, lender)),
     ...userDataLines(account),
     ...(isBlocked(account)
       ? [`  it is ${blockedText(account)}; 'evenkeel block list ${formatId(account.id)}' shows why`]

@@ -1,8 +1,8 @@
 import { type Command, Option } from 'commander';
 import { parseDay } from '../../bank/index.ts';
-import { lendersOf, limitFields } from '../../bank/statements/limits.ts';
 import { balancesOn } from '../../bank/statements/periods.ts';
-import { availableOf, ClientError, type EvenkeelClient } from '../../client/index.ts';
+import { availableOf, ClientError, type EvenkeelClient, ownBalanceOf } from '../../client/index.ts';
+import { lendersOf, limitFields } from '../../tools/statements/readable.ts';
 import { formatId } from '../../tools/terminal/parse.ts';
 import { amountText, balanceLines, toJson } from '../../tools/terminal/show.ts';
 import { parseTimestamp } from '../../tools/terminal/time.ts';
@@ -65,7 +65,7 @@ async function showDay(
   const ledgers = await client.ledgers();
   const amount = (minor: bigint) => amountText({ ledgers }, owner.ledger, minor);
   const head = `account ${formatId(id)} at the end of the business day ${date}`;
-  console.log([head, ...balanceLines(balances, amount, lender)].join('\n'));
+  console.log([head, ...balanceLines(balances, amount, ownBalanceOf(balances, lender))].join('\n'));
 }
 
 async function show(client: EvenkeelClient, account: string, flags: Flags): Promise<void> {
@@ -96,7 +96,7 @@ async function show(client: EvenkeelClient, account: string, flags: Flags): Prom
   console.log(
     [
       `account ${formatId(id)} ${when}`,
-      ...balanceLines(balance, amount, lender),
+      ...balanceLines(balance, amount, ownBalanceOf(balance, lender)),
       ...(isOpen ? ['  not final: nothing was booked after that time yet'] : []),
     ].join('\n'),
   );

@@ -1,17 +1,18 @@
 import type { Command } from 'commander';
 import { inChunks } from '../../bank/statements/chunks.ts';
-import { lendersOf, limitFields } from '../../bank/statements/limits.ts';
-import type {
-  Account,
-  AccountQuery,
-  BookedTransfer,
-  EvenkeelClient,
-  Ledger,
-  TransferQuery,
+import {
+  type Account,
+  type AccountQuery,
+  ArchivedError,
+  type BookedTransfer,
+  type EvenkeelClient,
+  type Ledger,
+  ownBalanceOf,
+  type TransferQuery,
 } from '../../client/index.ts';
-import { ArchivedError } from '../../client/index.ts';
 import { rereadConsistent } from '../../tools/statements/consistent-accounts.ts';
 import { notedRows } from '../../tools/statements/noted-rows.ts';
+import { lendersOf, limitFields } from '../../tools/statements/readable.ts';
 import { MisuseError } from '../../tools/terminal/exit.ts';
 import { noteLine } from '../../tools/terminal/note.ts';
 import { printing, printLine, printTable } from '../../tools/terminal/output.ts';
@@ -221,7 +222,7 @@ async function* accountLines(
       `${code}`,
       amount(debitsPosted),
       amount(creditsPosted),
-      balanceText(account, lender, amount),
+      balanceText(ownBalanceOf(account, lender), amount),
     ];
   }
 }

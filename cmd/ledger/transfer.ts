@@ -1,5 +1,4 @@
 import type { Command } from 'commander';
-import { lendersOf } from '../../bank/statements/limits.ts';
 import {
   AMOUNT_ALL,
   type Balances,
@@ -8,12 +7,13 @@ import {
   id,
   type Ledger,
   type NewTransfer,
+  ownBalanceOf,
   post,
   TransferFlag,
   type TransferResult,
   voidOf,
 } from '../../client/index.ts';
-import { readableIn } from '../../tools/statements/readable.ts';
+import { lendersOf, readableIn } from '../../tools/statements/readable.ts';
 import { FailedError, MisuseError } from '../../tools/terminal/exit.ts';
 import {
   formatId,
@@ -283,7 +283,11 @@ async function finish(
       const balances = after ?? (await balancesNow(client, id));
       const text =
         balances && lenders
-          ? balanceText(balances, lenders.get(id), money, pendingTexts(balances, money))
+          ? balanceText(
+              ownBalanceOf(balances, lenders.get(id)),
+              money,
+              pendingTexts(balances, money),
+            )
           : 'unknown';
       console.log(`  balance of ${name ?? formatId(id)} is now ${text}`);
     }

@@ -7,6 +7,7 @@ import {
   type CodeBalance,
   type EvenkeelClient,
   type Ledger,
+  ownBalanceOf,
   type TrialBalance,
 } from '../../client/index.ts';
 import { BorrowerCode, OverdraftCode } from '../../proto/bank/codes.ts';
@@ -120,7 +121,7 @@ function limitsText(codes: readonly CodeBalance[], amount: FormatAmount): string
     codes.find((one) => one.code === code),
   );
   if (!current || !lender || lender.debitsPosted === lender.creditsPosted) return [];
-  const own = ownBalanceText(current, lender, amount);
+  const own = ownBalanceText(ownBalanceOf(current, lender), amount);
   return [
     `the credits of code ${current.code} include the limits that code ${lender.code} lends\nthe customers' own balance is ${own}`,
   ];

@@ -1,5 +1,4 @@
 import type { Command } from 'commander';
-import { lendersOf } from '../../bank/statements/limits.ts';
 import {
   type Balances,
   type EvenkeelClient,
@@ -7,9 +6,11 @@ import {
   type LedgerEvent,
   type NoteErasedEvent,
   type NoteWatchOptions,
+  ownBalanceOf,
   TransferFlag,
 } from '../../client/index.ts';
 import { NS_PER_MS } from '../../proto/time.ts';
+import { lendersOf } from '../../tools/statements/readable.ts';
 import { interruptible } from '../../tools/terminal/interrupt.ts';
 import { noteLine } from '../../tools/terminal/note.ts';
 import { printing, printLine } from '../../tools/terminal/output.ts';
@@ -162,7 +163,9 @@ export function textOf(
   ];
   const side = event.side === 'both' ? '' : `  ${event.side} side`;
   const balance = (id: bigint, of: Balances) =>
-    [balanceText(of, lenders.get(id), amount), ...pendingTexts(of, amount)].join(', ');
+    [balanceText(ownBalanceOf(of, lenders.get(id)), amount), ...pendingTexts(of, amount)].join(
+      ', ',
+    );
   const account = (id: bigint, balances: Balances | null) =>
     `${formatId(id)}${balances === null ? '' : ` (${balance(id, balances)})`}`;
   return [

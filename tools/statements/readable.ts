@@ -1,4 +1,12 @@
-import { ClientError, type EvenkeelClient, type Identity } from '../../client/index.ts';
+import {
+  type Account,
+  type Balances,
+  ClientError,
+  type EvenkeelClient,
+  type Identity,
+  limitAccountId,
+  ownBalanceOf,
+} from '../../client/index.ts';
 
 /**
  * Cache of each client's `whoami`, so that a command asks only once, however many accounts and
@@ -70,4 +78,41 @@ export async function ifReadable<T>(
     WITHOUT_NAMES.add(client);
     return null;
   }
+}
+
+/**
+ * Reads the accounts that lend these accounts an overdraft limit, by the id of the account that has
+ * the limit. With `at`, their balances are those of that timestamp. A limit is booked as a credit, so whatever
+ * shows a balance to a person must take it out. Empty if the caller may not read them.
+ */
+export async function lendersOf(
+  client: EvenkeelClient,
+  accounts: readonly Pick<Account, 'id' | 'ledger'>[],
+  at = 0n,
+): Promise<Map<bigint, Account>> {
+  const owners = new Map(accounts.map((one) => [limitAccountId(one.id), one]));
+  const found =
+    owners.size === 0 ? [] : await client.lookupAccounts([...owners.keys()]).catch(noneIfDenied);
+  const lenders = new Map<bigint, Account>();
+  for (const lender of found) {
+    const { id, ledger } = owners.get(lender.id)!;
+    // A writer in another ledger could have taken the id.
+    if (lender.ledger !== ledger || (at !== 0n && at < lender.timestamp)) continue;
+    lenders.set(
+      id,
+      at === 0n ? lender : { ...lender, ...(await client.accountBalance(lender.id, at)) },
+    );
+  }
+  return lenders;
+}
+
+/** Returns the JSON fields with the customer's own balance, if the account has ever had a limit. */
+export function limitFields(account: Balances, lender: Balances | undefined): object {
+  const { balance, limit } = ownBalanceOf(account, lender);
+  return lender === undefined ? {} : { ownBalance: balance, overdraftLimit: limit };
+}
+
+function noneIfDenied(error: unknown): Account[] {
+  if (error instanceof ClientError && error.code === 'permission_denied') return [];
+  throw error;
 }

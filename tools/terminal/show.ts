@@ -2,7 +2,6 @@ import { availableOf, currencyOf } from '../../client/amount.ts';
 import type { Balances, Ledger } from '../../client/index.ts';
 import { jsonReplacer } from '../../client/json.ts';
 import { AccountFlag } from '../../client/types.ts';
-import { ownBalanceOf } from '../../proto/statement.ts';
 import { formatMoney } from './money.ts';
 
 /** Serializes a value as one line of JSON, with ids in the form that the command line accepts. */
@@ -26,35 +25,33 @@ export function amountText(
   return formatMoney(minor, { code: currencyOf(known), numeric: ledger, scale: known.scale });
 }
 
-/**
- * Formats the customer's own balance, followed in brackets by any overdraft limit and `remarks`.
- * `lender` has the balances of the account that lends the limit.
- */
+/** A customer's own balance and overdraft limit, as `ownBalanceOf` returns them. */
+type OwnBalance = Readonly<Record<'balance' | 'limit', bigint>>;
+
+/** Formats the customer's own balance, followed in brackets by any overdraft limit and `remarks`. */
 export function balanceText(
-  of: Balances,
-  lender: Balances | undefined,
+  { balance, limit }: OwnBalance,
   amount: (minor: bigint) => string,
   remarks: readonly string[] = [],
 ): string {
-  const { balance, limit } = ownBalanceOf(of, lender);
   const all = [...(limit > 0n ? [`overdraft limit ${amount(limit)}`] : []), ...remarks];
   return `${amount(balance)}${all.length === 0 ? '' : ` (${all.join(', ')})`}`;
 }
 
-/** Returns the lines of text that show an account's balances. `lender` lends its overdraft limit. */
+/** Returns the lines of text that show an account's balances. */
 export function balanceLines(
   of: Parameters<typeof availableOf>[0],
   amount: (minor: bigint) => string,
-  lender?: Balances,
+  own: OwnBalance,
 ): string[] {
-  const isLent = lender !== undefined && lender.debitsPosted !== lender.creditsPosted;
+  const isLent = own.balance !== of.creditsPosted - of.debitsPosted;
   const stop =
     ((of.flags ?? 0) & AccountFlag.debitsBlocked && 'debits are blocked') ||
     ((of.flags ?? 0) & AccountFlag.closed && 'the account is closed');
   return [
     `  debits   posted ${amount(of.debitsPosted)}, pending ${amount(of.debitsPending)}`,
     `  credits  posted ${amount(of.creditsPosted)}, pending ${amount(of.creditsPending)}`,
-    `  balance  ${balanceText(of, lender, amount, [isLent ? 'which is among the credits' : 'credits - debits'])}`,
+    `  balance  ${balanceText(own, amount, [isLent ? 'which is among the credits' : 'credits - debits'])}`,
     ...(stop || isLent || of.debitsPending > 0n
       ? [`  available ${amount(availableOf(of))} (${stop || 'less holds and blocked amounts'})`]
       : []),

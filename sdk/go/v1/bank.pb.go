@@ -715,6 +715,10 @@ type GetCustomerResponse struct {
 	Closed bool `protobuf:"varint,7,opt,name=closed,proto3" json:"closed,omitempty"`
 	// The amount by which the current account may be overdrawn.
 	OverdraftLimit string `protobuf:"bytes,8,opt,name=overdraft_limit,json=overdraftLimit,proto3" json:"overdraft_limit,omitempty"`
+	// The days since the current account went beyond its limit, or its unpaid interest fell due.
+	OverdraftDaysPastDue uint32 `protobuf:"varint,9,opt,name=overdraft_days_past_due,json=overdraftDaysPastDue,proto3" json:"overdraft_days_past_due,omitempty"`
+	// The written-off debt of the overdraft that is not recovered.
+	OverdraftClaim string `protobuf:"bytes,10,opt,name=overdraft_claim,json=overdraftClaim,proto3" json:"overdraft_claim,omitempty"`
 	unknownFields  protoimpl.UnknownFields
 	sizeCache      protoimpl.SizeCache
 }
@@ -805,6 +809,20 @@ func (x *GetCustomerResponse) GetOverdraftLimit() string {
 	return ""
 }
 
+func (x *GetCustomerResponse) GetOverdraftDaysPastDue() uint32 {
+	if x != nil {
+		return x.OverdraftDaysPastDue
+	}
+	return 0
+}
+
+func (x *GetCustomerResponse) GetOverdraftClaim() string {
+	if x != nil {
+		return x.OverdraftClaim
+	}
+	return ""
+}
+
 type SetOverdraftRequest struct {
 	state    protoimpl.MessageState `protogen:"open.v1"`
 	Ledger   uint32                 `protobuf:"varint,1,opt,name=ledger,proto3" json:"ledger,omitempty"`
@@ -812,7 +830,8 @@ type SetOverdraftRequest struct {
 	// The amount by which the account may be overdrawn from now on.
 	Limit string `protobuf:"bytes,3,opt,name=limit,proto3" json:"limit,omitempty"`
 	// The loan product whose terms determine the interest. The default is the account's product, or
-	// else the institution's only loan product.
+	// else the institution's only loan product. With a limit of 0, it makes an account that never had
+	// a limit bear interest when it is overdrawn.
 	Product uint32 `protobuf:"varint,4,opt,name=product,proto3" json:"product,omitempty"`
 	// An optional idempotency key. With it, a repeat changes nothing even after a later SetOverdraft.
 	Id            string `protobuf:"bytes,5,opt,name=id,proto3" json:"id,omitempty"`
@@ -982,6 +1001,410 @@ func (x *SetOverdraftResponse) GetInterest() string {
 	return ""
 }
 
+type WriteOffOverdraftRequest struct {
+	state    protoimpl.MessageState `protogen:"open.v1"`
+	Ledger   uint32                 `protobuf:"varint,1,opt,name=ledger,proto3" json:"ledger,omitempty"`
+	Customer string                 `protobuf:"bytes,2,opt,name=customer,proto3" json:"customer,omitempty"`
+	Id       string                 `protobuf:"bytes,3,opt,name=id,proto3" json:"id,omitempty"`
+	// A note that is stored with the order. The bank sets its `value_day`.
+	Note          *Note `protobuf:"bytes,4,opt,name=note,proto3" json:"note,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *WriteOffOverdraftRequest) Reset() {
+	*x = WriteOffOverdraftRequest{}
+	mi := &file_evenkeel_v1_bank_proto_msgTypes[8]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *WriteOffOverdraftRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*WriteOffOverdraftRequest) ProtoMessage() {}
+
+func (x *WriteOffOverdraftRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_evenkeel_v1_bank_proto_msgTypes[8]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use WriteOffOverdraftRequest.ProtoReflect.Descriptor instead.
+func (*WriteOffOverdraftRequest) Descriptor() ([]byte, []int) {
+	return file_evenkeel_v1_bank_proto_rawDescGZIP(), []int{8}
+}
+
+func (x *WriteOffOverdraftRequest) GetLedger() uint32 {
+	if x != nil {
+		return x.Ledger
+	}
+	return 0
+}
+
+func (x *WriteOffOverdraftRequest) GetCustomer() string {
+	if x != nil {
+		return x.Customer
+	}
+	return ""
+}
+
+func (x *WriteOffOverdraftRequest) GetId() string {
+	if x != nil {
+		return x.Id
+	}
+	return ""
+}
+
+func (x *WriteOffOverdraftRequest) GetNote() *Note {
+	if x != nil {
+		return x.Note
+	}
+	return nil
+}
+
+type RecoverOverdraftRequest struct {
+	state    protoimpl.MessageState `protogen:"open.v1"`
+	Ledger   uint32                 `protobuf:"varint,1,opt,name=ledger,proto3" json:"ledger,omitempty"`
+	Customer string                 `protobuf:"bytes,2,opt,name=customer,proto3" json:"customer,omitempty"`
+	Id       string                 `protobuf:"bytes,3,opt,name=id,proto3" json:"id,omitempty"`
+	// The most to take from the current account. No more than the claim is taken.
+	Amount string `protobuf:"bytes,4,opt,name=amount,proto3" json:"amount,omitempty"`
+	// A note that is stored with the order. The bank sets its `value_day`.
+	Note          *Note `protobuf:"bytes,5,opt,name=note,proto3" json:"note,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RecoverOverdraftRequest) Reset() {
+	*x = RecoverOverdraftRequest{}
+	mi := &file_evenkeel_v1_bank_proto_msgTypes[9]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RecoverOverdraftRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RecoverOverdraftRequest) ProtoMessage() {}
+
+func (x *RecoverOverdraftRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_evenkeel_v1_bank_proto_msgTypes[9]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RecoverOverdraftRequest.ProtoReflect.Descriptor instead.
+func (*RecoverOverdraftRequest) Descriptor() ([]byte, []int) {
+	return file_evenkeel_v1_bank_proto_rawDescGZIP(), []int{9}
+}
+
+func (x *RecoverOverdraftRequest) GetLedger() uint32 {
+	if x != nil {
+		return x.Ledger
+	}
+	return 0
+}
+
+func (x *RecoverOverdraftRequest) GetCustomer() string {
+	if x != nil {
+		return x.Customer
+	}
+	return ""
+}
+
+func (x *RecoverOverdraftRequest) GetId() string {
+	if x != nil {
+		return x.Id
+	}
+	return ""
+}
+
+func (x *RecoverOverdraftRequest) GetAmount() string {
+	if x != nil {
+		return x.Amount
+	}
+	return ""
+}
+
+func (x *RecoverOverdraftRequest) GetNote() *Note {
+	if x != nil {
+		return x.Note
+	}
+	return nil
+}
+
+type RecoverOverdraftResponse struct {
+	state   protoimpl.MessageState `protogen:"open.v1"`
+	Status  BankStatus             `protobuf:"varint,1,opt,name=status,proto3,enum=evenkeel.v1.BankStatus" json:"status,omitempty"`
+	Message string                 `protobuf:"bytes,2,opt,name=message,proto3" json:"message,omitempty"`
+	// The business day on which the order was booked.
+	Day string `protobuf:"bytes,3,opt,name=day,proto3" json:"day,omitempty"`
+	// The amount that was recovered.
+	Amount        string `protobuf:"bytes,4,opt,name=amount,proto3" json:"amount,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RecoverOverdraftResponse) Reset() {
+	*x = RecoverOverdraftResponse{}
+	mi := &file_evenkeel_v1_bank_proto_msgTypes[10]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RecoverOverdraftResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RecoverOverdraftResponse) ProtoMessage() {}
+
+func (x *RecoverOverdraftResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_evenkeel_v1_bank_proto_msgTypes[10]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RecoverOverdraftResponse.ProtoReflect.Descriptor instead.
+func (*RecoverOverdraftResponse) Descriptor() ([]byte, []int) {
+	return file_evenkeel_v1_bank_proto_rawDescGZIP(), []int{10}
+}
+
+func (x *RecoverOverdraftResponse) GetStatus() BankStatus {
+	if x != nil {
+		return x.Status
+	}
+	return BankStatus_BANK_STATUS_UNSPECIFIED
+}
+
+func (x *RecoverOverdraftResponse) GetMessage() string {
+	if x != nil {
+		return x.Message
+	}
+	return ""
+}
+
+func (x *RecoverOverdraftResponse) GetDay() string {
+	if x != nil {
+		return x.Day
+	}
+	return ""
+}
+
+func (x *RecoverOverdraftResponse) GetAmount() string {
+	if x != nil {
+		return x.Amount
+	}
+	return ""
+}
+
+// Set either `id`, `account_id` and `amount` for new money, or `transfer_id` for a booked credit.
+type CreditAsOfRequest struct {
+	state  protoimpl.MessageState `protogen:"open.v1"`
+	Ledger uint32                 `protobuf:"varint,1,opt,name=ledger,proto3" json:"ledger,omitempty"`
+	// The id of the new transfer.
+	Id string `protobuf:"bytes,2,opt,name=id,proto3" json:"id,omitempty"`
+	// The current or savings account to credit.
+	AccountId string `protobuf:"bytes,3,opt,name=account_id,json=accountId,proto3" json:"account_id,omitempty"`
+	Amount    string `protobuf:"bytes,4,opt,name=amount,proto3" json:"amount,omitempty"`
+	// The day from which the money counts. With `transfer_id`, the default is that of the transfer's note.
+	ValueDay string `protobuf:"bytes,5,opt,name=value_day,json=valueDay,proto3" json:"value_day,omitempty"`
+	// The spread account that pays the new money. The default is the institution's cash.
+	FromAccountId string `protobuf:"bytes,6,opt,name=from_account_id,json=fromAccountId,proto3" json:"from_account_id,omitempty"`
+	// A note for the new transfer. The bank sets its `value_day`.
+	Note *Note `protobuf:"bytes,7,opt,name=note,proto3" json:"note,omitempty"`
+	// The booked transfer whose value date is to count.
+	TransferId    string `protobuf:"bytes,8,opt,name=transfer_id,json=transferId,proto3" json:"transfer_id,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *CreditAsOfRequest) Reset() {
+	*x = CreditAsOfRequest{}
+	mi := &file_evenkeel_v1_bank_proto_msgTypes[11]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *CreditAsOfRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*CreditAsOfRequest) ProtoMessage() {}
+
+func (x *CreditAsOfRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_evenkeel_v1_bank_proto_msgTypes[11]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use CreditAsOfRequest.ProtoReflect.Descriptor instead.
+func (*CreditAsOfRequest) Descriptor() ([]byte, []int) {
+	return file_evenkeel_v1_bank_proto_rawDescGZIP(), []int{11}
+}
+
+func (x *CreditAsOfRequest) GetLedger() uint32 {
+	if x != nil {
+		return x.Ledger
+	}
+	return 0
+}
+
+func (x *CreditAsOfRequest) GetId() string {
+	if x != nil {
+		return x.Id
+	}
+	return ""
+}
+
+func (x *CreditAsOfRequest) GetAccountId() string {
+	if x != nil {
+		return x.AccountId
+	}
+	return ""
+}
+
+func (x *CreditAsOfRequest) GetAmount() string {
+	if x != nil {
+		return x.Amount
+	}
+	return ""
+}
+
+func (x *CreditAsOfRequest) GetValueDay() string {
+	if x != nil {
+		return x.ValueDay
+	}
+	return ""
+}
+
+func (x *CreditAsOfRequest) GetFromAccountId() string {
+	if x != nil {
+		return x.FromAccountId
+	}
+	return ""
+}
+
+func (x *CreditAsOfRequest) GetNote() *Note {
+	if x != nil {
+		return x.Note
+	}
+	return nil
+}
+
+func (x *CreditAsOfRequest) GetTransferId() string {
+	if x != nil {
+		return x.TransferId
+	}
+	return ""
+}
+
+type CreditAsOfResponse struct {
+	state   protoimpl.MessageState `protogen:"open.v1"`
+	Status  BankStatus             `protobuf:"varint,1,opt,name=status,proto3,enum=evenkeel.v1.BankStatus" json:"status,omitempty"`
+	Message string                 `protobuf:"bytes,2,opt,name=message,proto3" json:"message,omitempty"`
+	// The value day.
+	Day string `protobuf:"bytes,3,opt,name=day,proto3" json:"day,omitempty"`
+	// What the periods that were already charged or posted give the customer, before tax. The running
+	// period's difference comes with its own charge or posting.
+	Interest string `protobuf:"bytes,4,opt,name=interest,proto3" json:"interest,omitempty"`
+	// The tax withheld from `interest`.
+	Tax           string `protobuf:"bytes,5,opt,name=tax,proto3" json:"tax,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *CreditAsOfResponse) Reset() {
+	*x = CreditAsOfResponse{}
+	mi := &file_evenkeel_v1_bank_proto_msgTypes[12]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *CreditAsOfResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*CreditAsOfResponse) ProtoMessage() {}
+
+func (x *CreditAsOfResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_evenkeel_v1_bank_proto_msgTypes[12]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use CreditAsOfResponse.ProtoReflect.Descriptor instead.
+func (*CreditAsOfResponse) Descriptor() ([]byte, []int) {
+	return file_evenkeel_v1_bank_proto_rawDescGZIP(), []int{12}
+}
+
+func (x *CreditAsOfResponse) GetStatus() BankStatus {
+	if x != nil {
+		return x.Status
+	}
+	return BankStatus_BANK_STATUS_UNSPECIFIED
+}
+
+func (x *CreditAsOfResponse) GetMessage() string {
+	if x != nil {
+		return x.Message
+	}
+	return ""
+}
+
+func (x *CreditAsOfResponse) GetDay() string {
+	if x != nil {
+		return x.Day
+	}
+	return ""
+}
+
+func (x *CreditAsOfResponse) GetInterest() string {
+	if x != nil {
+		return x.Interest
+	}
+	return ""
+}
+
+func (x *CreditAsOfResponse) GetTax() string {
+	if x != nil {
+		return x.Tax
+	}
+	return ""
+}
+
 type GetStatementRequest struct {
 	state  protoimpl.MessageState `protogen:"open.v1"`
 	Ledger uint32                 `protobuf:"varint,1,opt,name=ledger,proto3" json:"ledger,omitempty"`
@@ -1004,7 +1427,7 @@ type GetStatementRequest struct {
 
 func (x *GetStatementRequest) Reset() {
 	*x = GetStatementRequest{}
-	mi := &file_evenkeel_v1_bank_proto_msgTypes[8]
+	mi := &file_evenkeel_v1_bank_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1016,7 +1439,7 @@ func (x *GetStatementRequest) String() string {
 func (*GetStatementRequest) ProtoMessage() {}
 
 func (x *GetStatementRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_bank_proto_msgTypes[8]
+	mi := &file_evenkeel_v1_bank_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1029,7 +1452,7 @@ func (x *GetStatementRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetStatementRequest.ProtoReflect.Descriptor instead.
 func (*GetStatementRequest) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_bank_proto_rawDescGZIP(), []int{8}
+	return file_evenkeel_v1_bank_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *GetStatementRequest) GetLedger() uint32 {
@@ -1109,7 +1532,7 @@ type GetStatementResponse struct {
 
 func (x *GetStatementResponse) Reset() {
 	*x = GetStatementResponse{}
-	mi := &file_evenkeel_v1_bank_proto_msgTypes[9]
+	mi := &file_evenkeel_v1_bank_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1121,7 +1544,7 @@ func (x *GetStatementResponse) String() string {
 func (*GetStatementResponse) ProtoMessage() {}
 
 func (x *GetStatementResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_bank_proto_msgTypes[9]
+	mi := &file_evenkeel_v1_bank_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1134,7 +1557,7 @@ func (x *GetStatementResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetStatementResponse.ProtoReflect.Descriptor instead.
 func (*GetStatementResponse) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_bank_proto_rawDescGZIP(), []int{9}
+	return file_evenkeel_v1_bank_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *GetStatementResponse) GetStatus() BankStatus {
@@ -1258,7 +1681,7 @@ type StatementLine struct {
 
 func (x *StatementLine) Reset() {
 	*x = StatementLine{}
-	mi := &file_evenkeel_v1_bank_proto_msgTypes[10]
+	mi := &file_evenkeel_v1_bank_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1270,7 +1693,7 @@ func (x *StatementLine) String() string {
 func (*StatementLine) ProtoMessage() {}
 
 func (x *StatementLine) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_bank_proto_msgTypes[10]
+	mi := &file_evenkeel_v1_bank_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1283,7 +1706,7 @@ func (x *StatementLine) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatementLine.ProtoReflect.Descriptor instead.
 func (*StatementLine) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_bank_proto_rawDescGZIP(), []int{10}
+	return file_evenkeel_v1_bank_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *StatementLine) GetBookingDay() string {
@@ -1402,7 +1825,7 @@ type OpenDepositRequest struct {
 
 func (x *OpenDepositRequest) Reset() {
 	*x = OpenDepositRequest{}
-	mi := &file_evenkeel_v1_bank_proto_msgTypes[11]
+	mi := &file_evenkeel_v1_bank_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1414,7 +1837,7 @@ func (x *OpenDepositRequest) String() string {
 func (*OpenDepositRequest) ProtoMessage() {}
 
 func (x *OpenDepositRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_bank_proto_msgTypes[11]
+	mi := &file_evenkeel_v1_bank_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1427,7 +1850,7 @@ func (x *OpenDepositRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OpenDepositRequest.ProtoReflect.Descriptor instead.
 func (*OpenDepositRequest) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_bank_proto_rawDescGZIP(), []int{11}
+	return file_evenkeel_v1_bank_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *OpenDepositRequest) GetLedger() uint32 {
@@ -1504,7 +1927,7 @@ type OpenDepositResponse struct {
 
 func (x *OpenDepositResponse) Reset() {
 	*x = OpenDepositResponse{}
-	mi := &file_evenkeel_v1_bank_proto_msgTypes[12]
+	mi := &file_evenkeel_v1_bank_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1516,7 +1939,7 @@ func (x *OpenDepositResponse) String() string {
 func (*OpenDepositResponse) ProtoMessage() {}
 
 func (x *OpenDepositResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_bank_proto_msgTypes[12]
+	mi := &file_evenkeel_v1_bank_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1529,7 +1952,7 @@ func (x *OpenDepositResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OpenDepositResponse.ProtoReflect.Descriptor instead.
 func (*OpenDepositResponse) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_bank_proto_rawDescGZIP(), []int{12}
+	return file_evenkeel_v1_bank_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *OpenDepositResponse) GetStatus() BankStatus {
@@ -1593,7 +2016,7 @@ type DepositInfo struct {
 
 func (x *DepositInfo) Reset() {
 	*x = DepositInfo{}
-	mi := &file_evenkeel_v1_bank_proto_msgTypes[13]
+	mi := &file_evenkeel_v1_bank_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1605,7 +2028,7 @@ func (x *DepositInfo) String() string {
 func (*DepositInfo) ProtoMessage() {}
 
 func (x *DepositInfo) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_bank_proto_msgTypes[13]
+	mi := &file_evenkeel_v1_bank_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1618,7 +2041,7 @@ func (x *DepositInfo) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DepositInfo.ProtoReflect.Descriptor instead.
 func (*DepositInfo) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_bank_proto_rawDescGZIP(), []int{13}
+	return file_evenkeel_v1_bank_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *DepositInfo) GetNumber() uint32 {
@@ -1757,7 +2180,7 @@ type DepositClosing struct {
 
 func (x *DepositClosing) Reset() {
 	*x = DepositClosing{}
-	mi := &file_evenkeel_v1_bank_proto_msgTypes[14]
+	mi := &file_evenkeel_v1_bank_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1769,7 +2192,7 @@ func (x *DepositClosing) String() string {
 func (*DepositClosing) ProtoMessage() {}
 
 func (x *DepositClosing) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_bank_proto_msgTypes[14]
+	mi := &file_evenkeel_v1_bank_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1782,7 +2205,7 @@ func (x *DepositClosing) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DepositClosing.ProtoReflect.Descriptor instead.
 func (*DepositClosing) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_bank_proto_rawDescGZIP(), []int{14}
+	return file_evenkeel_v1_bank_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *DepositClosing) GetDay() string {
@@ -1833,7 +2256,7 @@ type DepositEnding struct {
 
 func (x *DepositEnding) Reset() {
 	*x = DepositEnding{}
-	mi := &file_evenkeel_v1_bank_proto_msgTypes[15]
+	mi := &file_evenkeel_v1_bank_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1845,7 +2268,7 @@ func (x *DepositEnding) String() string {
 func (*DepositEnding) ProtoMessage() {}
 
 func (x *DepositEnding) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_bank_proto_msgTypes[15]
+	mi := &file_evenkeel_v1_bank_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1858,7 +2281,7 @@ func (x *DepositEnding) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DepositEnding.ProtoReflect.Descriptor instead.
 func (*DepositEnding) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_bank_proto_rawDescGZIP(), []int{15}
+	return file_evenkeel_v1_bank_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *DepositEnding) GetDay() string {
@@ -1893,7 +2316,7 @@ type GetDepositRequest struct {
 
 func (x *GetDepositRequest) Reset() {
 	*x = GetDepositRequest{}
-	mi := &file_evenkeel_v1_bank_proto_msgTypes[16]
+	mi := &file_evenkeel_v1_bank_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1905,7 +2328,7 @@ func (x *GetDepositRequest) String() string {
 func (*GetDepositRequest) ProtoMessage() {}
 
 func (x *GetDepositRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_bank_proto_msgTypes[16]
+	mi := &file_evenkeel_v1_bank_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1918,7 +2341,7 @@ func (x *GetDepositRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetDepositRequest.ProtoReflect.Descriptor instead.
 func (*GetDepositRequest) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_bank_proto_rawDescGZIP(), []int{16}
+	return file_evenkeel_v1_bank_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *GetDepositRequest) GetLedger() uint32 {
@@ -1955,7 +2378,7 @@ type GetDepositResponse struct {
 
 func (x *GetDepositResponse) Reset() {
 	*x = GetDepositResponse{}
-	mi := &file_evenkeel_v1_bank_proto_msgTypes[17]
+	mi := &file_evenkeel_v1_bank_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1967,7 +2390,7 @@ func (x *GetDepositResponse) String() string {
 func (*GetDepositResponse) ProtoMessage() {}
 
 func (x *GetDepositResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_bank_proto_msgTypes[17]
+	mi := &file_evenkeel_v1_bank_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1980,7 +2403,7 @@ func (x *GetDepositResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetDepositResponse.ProtoReflect.Descriptor instead.
 func (*GetDepositResponse) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_bank_proto_rawDescGZIP(), []int{17}
+	return file_evenkeel_v1_bank_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *GetDepositResponse) GetStatus() BankStatus {
@@ -2025,7 +2448,7 @@ type InterestPosting struct {
 
 func (x *InterestPosting) Reset() {
 	*x = InterestPosting{}
-	mi := &file_evenkeel_v1_bank_proto_msgTypes[18]
+	mi := &file_evenkeel_v1_bank_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2037,7 +2460,7 @@ func (x *InterestPosting) String() string {
 func (*InterestPosting) ProtoMessage() {}
 
 func (x *InterestPosting) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_bank_proto_msgTypes[18]
+	mi := &file_evenkeel_v1_bank_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2050,7 +2473,7 @@ func (x *InterestPosting) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use InterestPosting.ProtoReflect.Descriptor instead.
 func (*InterestPosting) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_bank_proto_rawDescGZIP(), []int{18}
+	return file_evenkeel_v1_bank_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *InterestPosting) GetFromDay() string {
@@ -2095,7 +2518,7 @@ type CloseDepositRequest struct {
 
 func (x *CloseDepositRequest) Reset() {
 	*x = CloseDepositRequest{}
-	mi := &file_evenkeel_v1_bank_proto_msgTypes[19]
+	mi := &file_evenkeel_v1_bank_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2107,7 +2530,7 @@ func (x *CloseDepositRequest) String() string {
 func (*CloseDepositRequest) ProtoMessage() {}
 
 func (x *CloseDepositRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_bank_proto_msgTypes[19]
+	mi := &file_evenkeel_v1_bank_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2120,7 +2543,7 @@ func (x *CloseDepositRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CloseDepositRequest.ProtoReflect.Descriptor instead.
 func (*CloseDepositRequest) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_bank_proto_rawDescGZIP(), []int{19}
+	return file_evenkeel_v1_bank_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *CloseDepositRequest) GetLedger() uint32 {
@@ -2162,7 +2585,7 @@ type CloseDepositResponse struct {
 
 func (x *CloseDepositResponse) Reset() {
 	*x = CloseDepositResponse{}
-	mi := &file_evenkeel_v1_bank_proto_msgTypes[20]
+	mi := &file_evenkeel_v1_bank_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2174,7 +2597,7 @@ func (x *CloseDepositResponse) String() string {
 func (*CloseDepositResponse) ProtoMessage() {}
 
 func (x *CloseDepositResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_bank_proto_msgTypes[20]
+	mi := &file_evenkeel_v1_bank_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2187,7 +2610,7 @@ func (x *CloseDepositResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CloseDepositResponse.ProtoReflect.Descriptor instead.
 func (*CloseDepositResponse) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_bank_proto_rawDescGZIP(), []int{20}
+	return file_evenkeel_v1_bank_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *CloseDepositResponse) GetStatus() BankStatus {
@@ -2224,7 +2647,7 @@ type PreviewCloseDepositRequest struct {
 
 func (x *PreviewCloseDepositRequest) Reset() {
 	*x = PreviewCloseDepositRequest{}
-	mi := &file_evenkeel_v1_bank_proto_msgTypes[21]
+	mi := &file_evenkeel_v1_bank_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2236,7 +2659,7 @@ func (x *PreviewCloseDepositRequest) String() string {
 func (*PreviewCloseDepositRequest) ProtoMessage() {}
 
 func (x *PreviewCloseDepositRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_bank_proto_msgTypes[21]
+	mi := &file_evenkeel_v1_bank_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2249,7 +2672,7 @@ func (x *PreviewCloseDepositRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PreviewCloseDepositRequest.ProtoReflect.Descriptor instead.
 func (*PreviewCloseDepositRequest) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_bank_proto_rawDescGZIP(), []int{21}
+	return file_evenkeel_v1_bank_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *PreviewCloseDepositRequest) GetLedger() uint32 {
@@ -2292,7 +2715,7 @@ type PreviewCloseDepositResponse struct {
 
 func (x *PreviewCloseDepositResponse) Reset() {
 	*x = PreviewCloseDepositResponse{}
-	mi := &file_evenkeel_v1_bank_proto_msgTypes[22]
+	mi := &file_evenkeel_v1_bank_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2304,7 +2727,7 @@ func (x *PreviewCloseDepositResponse) String() string {
 func (*PreviewCloseDepositResponse) ProtoMessage() {}
 
 func (x *PreviewCloseDepositResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_bank_proto_msgTypes[22]
+	mi := &file_evenkeel_v1_bank_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2317,7 +2740,7 @@ func (x *PreviewCloseDepositResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PreviewCloseDepositResponse.ProtoReflect.Descriptor instead.
 func (*PreviewCloseDepositResponse) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_bank_proto_rawDescGZIP(), []int{22}
+	return file_evenkeel_v1_bank_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *PreviewCloseDepositResponse) GetStatus() BankStatus {
@@ -2364,7 +2787,7 @@ type OpenLoanRequest struct {
 
 func (x *OpenLoanRequest) Reset() {
 	*x = OpenLoanRequest{}
-	mi := &file_evenkeel_v1_bank_proto_msgTypes[23]
+	mi := &file_evenkeel_v1_bank_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2376,7 +2799,7 @@ func (x *OpenLoanRequest) String() string {
 func (*OpenLoanRequest) ProtoMessage() {}
 
 func (x *OpenLoanRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_bank_proto_msgTypes[23]
+	mi := &file_evenkeel_v1_bank_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2389,7 +2812,7 @@ func (x *OpenLoanRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OpenLoanRequest.ProtoReflect.Descriptor instead.
 func (*OpenLoanRequest) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_bank_proto_rawDescGZIP(), []int{23}
+	return file_evenkeel_v1_bank_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *OpenLoanRequest) GetLedger() uint32 {
@@ -2484,7 +2907,7 @@ type ScheduleTerms struct {
 
 func (x *ScheduleTerms) Reset() {
 	*x = ScheduleTerms{}
-	mi := &file_evenkeel_v1_bank_proto_msgTypes[24]
+	mi := &file_evenkeel_v1_bank_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2496,7 +2919,7 @@ func (x *ScheduleTerms) String() string {
 func (*ScheduleTerms) ProtoMessage() {}
 
 func (x *ScheduleTerms) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_bank_proto_msgTypes[24]
+	mi := &file_evenkeel_v1_bank_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2509,7 +2932,7 @@ func (x *ScheduleTerms) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ScheduleTerms.ProtoReflect.Descriptor instead.
 func (*ScheduleTerms) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_bank_proto_rawDescGZIP(), []int{24}
+	return file_evenkeel_v1_bank_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *ScheduleTerms) GetPrincipal() string {
@@ -2588,7 +3011,7 @@ type OpenLoanResponse struct {
 
 func (x *OpenLoanResponse) Reset() {
 	*x = OpenLoanResponse{}
-	mi := &file_evenkeel_v1_bank_proto_msgTypes[25]
+	mi := &file_evenkeel_v1_bank_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2600,7 +3023,7 @@ func (x *OpenLoanResponse) String() string {
 func (*OpenLoanResponse) ProtoMessage() {}
 
 func (x *OpenLoanResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_bank_proto_msgTypes[25]
+	mi := &file_evenkeel_v1_bank_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2613,7 +3036,7 @@ func (x *OpenLoanResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OpenLoanResponse.ProtoReflect.Descriptor instead.
 func (*OpenLoanResponse) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_bank_proto_rawDescGZIP(), []int{25}
+	return file_evenkeel_v1_bank_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *OpenLoanResponse) GetStatus() BankStatus {
@@ -2658,7 +3081,7 @@ type LoanAccounts struct {
 
 func (x *LoanAccounts) Reset() {
 	*x = LoanAccounts{}
-	mi := &file_evenkeel_v1_bank_proto_msgTypes[26]
+	mi := &file_evenkeel_v1_bank_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2670,7 +3093,7 @@ func (x *LoanAccounts) String() string {
 func (*LoanAccounts) ProtoMessage() {}
 
 func (x *LoanAccounts) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_bank_proto_msgTypes[26]
+	mi := &file_evenkeel_v1_bank_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2683,7 +3106,7 @@ func (x *LoanAccounts) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LoanAccounts.ProtoReflect.Descriptor instead.
 func (*LoanAccounts) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_bank_proto_rawDescGZIP(), []int{26}
+	return file_evenkeel_v1_bank_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *LoanAccounts) GetCurrent() string {
@@ -2735,7 +3158,7 @@ type GetLoanRequest struct {
 
 func (x *GetLoanRequest) Reset() {
 	*x = GetLoanRequest{}
-	mi := &file_evenkeel_v1_bank_proto_msgTypes[27]
+	mi := &file_evenkeel_v1_bank_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2747,7 +3170,7 @@ func (x *GetLoanRequest) String() string {
 func (*GetLoanRequest) ProtoMessage() {}
 
 func (x *GetLoanRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_bank_proto_msgTypes[27]
+	mi := &file_evenkeel_v1_bank_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2760,7 +3183,7 @@ func (x *GetLoanRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetLoanRequest.ProtoReflect.Descriptor instead.
 func (*GetLoanRequest) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_bank_proto_rawDescGZIP(), []int{27}
+	return file_evenkeel_v1_bank_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *GetLoanRequest) GetLedger() uint32 {
@@ -2805,7 +3228,7 @@ type GetLoanResponse struct {
 
 func (x *GetLoanResponse) Reset() {
 	*x = GetLoanResponse{}
-	mi := &file_evenkeel_v1_bank_proto_msgTypes[28]
+	mi := &file_evenkeel_v1_bank_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2817,7 +3240,7 @@ func (x *GetLoanResponse) String() string {
 func (*GetLoanResponse) ProtoMessage() {}
 
 func (x *GetLoanResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_bank_proto_msgTypes[28]
+	mi := &file_evenkeel_v1_bank_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2830,7 +3253,7 @@ func (x *GetLoanResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetLoanResponse.ProtoReflect.Descriptor instead.
 func (*GetLoanResponse) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_bank_proto_rawDescGZIP(), []int{28}
+	return file_evenkeel_v1_bank_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *GetLoanResponse) GetStatus() BankStatus {
@@ -2908,7 +3331,7 @@ type LoanInfo struct {
 
 func (x *LoanInfo) Reset() {
 	*x = LoanInfo{}
-	mi := &file_evenkeel_v1_bank_proto_msgTypes[29]
+	mi := &file_evenkeel_v1_bank_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2920,7 +3343,7 @@ func (x *LoanInfo) String() string {
 func (*LoanInfo) ProtoMessage() {}
 
 func (x *LoanInfo) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_bank_proto_msgTypes[29]
+	mi := &file_evenkeel_v1_bank_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2933,7 +3356,7 @@ func (x *LoanInfo) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LoanInfo.ProtoReflect.Descriptor instead.
 func (*LoanInfo) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_bank_proto_rawDescGZIP(), []int{29}
+	return file_evenkeel_v1_bank_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *LoanInfo) GetProduct() uint32 {
@@ -3152,7 +3575,7 @@ type LoanSchedule struct {
 
 func (x *LoanSchedule) Reset() {
 	*x = LoanSchedule{}
-	mi := &file_evenkeel_v1_bank_proto_msgTypes[30]
+	mi := &file_evenkeel_v1_bank_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3164,7 +3587,7 @@ func (x *LoanSchedule) String() string {
 func (*LoanSchedule) ProtoMessage() {}
 
 func (x *LoanSchedule) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_bank_proto_msgTypes[30]
+	mi := &file_evenkeel_v1_bank_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3177,7 +3600,7 @@ func (x *LoanSchedule) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LoanSchedule.ProtoReflect.Descriptor instead.
 func (*LoanSchedule) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_bank_proto_rawDescGZIP(), []int{30}
+	return file_evenkeel_v1_bank_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *LoanSchedule) GetDay() string {
@@ -3332,7 +3755,7 @@ type LoanFee struct {
 
 func (x *LoanFee) Reset() {
 	*x = LoanFee{}
-	mi := &file_evenkeel_v1_bank_proto_msgTypes[31]
+	mi := &file_evenkeel_v1_bank_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3344,7 +3767,7 @@ func (x *LoanFee) String() string {
 func (*LoanFee) ProtoMessage() {}
 
 func (x *LoanFee) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_bank_proto_msgTypes[31]
+	mi := &file_evenkeel_v1_bank_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3357,7 +3780,7 @@ func (x *LoanFee) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LoanFee.ProtoReflect.Descriptor instead.
 func (*LoanFee) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_bank_proto_rawDescGZIP(), []int{31}
+	return file_evenkeel_v1_bank_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *LoanFee) GetName() string {
@@ -3426,7 +3849,7 @@ type LoanChange struct {
 
 func (x *LoanChange) Reset() {
 	*x = LoanChange{}
-	mi := &file_evenkeel_v1_bank_proto_msgTypes[32]
+	mi := &file_evenkeel_v1_bank_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3438,7 +3861,7 @@ func (x *LoanChange) String() string {
 func (*LoanChange) ProtoMessage() {}
 
 func (x *LoanChange) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_bank_proto_msgTypes[32]
+	mi := &file_evenkeel_v1_bank_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3451,7 +3874,7 @@ func (x *LoanChange) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LoanChange.ProtoReflect.Descriptor instead.
 func (*LoanChange) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_bank_proto_rawDescGZIP(), []int{32}
+	return file_evenkeel_v1_bank_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *LoanChange) GetId() string {
@@ -3549,7 +3972,7 @@ type NewLoanTerms struct {
 
 func (x *NewLoanTerms) Reset() {
 	*x = NewLoanTerms{}
-	mi := &file_evenkeel_v1_bank_proto_msgTypes[33]
+	mi := &file_evenkeel_v1_bank_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3561,7 +3984,7 @@ func (x *NewLoanTerms) String() string {
 func (*NewLoanTerms) ProtoMessage() {}
 
 func (x *NewLoanTerms) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_bank_proto_msgTypes[33]
+	mi := &file_evenkeel_v1_bank_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3574,7 +3997,7 @@ func (x *NewLoanTerms) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NewLoanTerms.ProtoReflect.Descriptor instead.
 func (*NewLoanTerms) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_bank_proto_rawDescGZIP(), []int{33}
+	return file_evenkeel_v1_bank_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *NewLoanTerms) GetFromDay() string {
@@ -3661,7 +4084,7 @@ type Instalment struct {
 
 func (x *Instalment) Reset() {
 	*x = Instalment{}
-	mi := &file_evenkeel_v1_bank_proto_msgTypes[34]
+	mi := &file_evenkeel_v1_bank_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3673,7 +4096,7 @@ func (x *Instalment) String() string {
 func (*Instalment) ProtoMessage() {}
 
 func (x *Instalment) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_bank_proto_msgTypes[34]
+	mi := &file_evenkeel_v1_bank_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3686,7 +4109,7 @@ func (x *Instalment) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Instalment.ProtoReflect.Descriptor instead.
 func (*Instalment) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_bank_proto_rawDescGZIP(), []int{34}
+	return file_evenkeel_v1_bank_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *Instalment) GetDue() string {
@@ -3736,7 +4159,7 @@ type LoanPayment struct {
 
 func (x *LoanPayment) Reset() {
 	*x = LoanPayment{}
-	mi := &file_evenkeel_v1_bank_proto_msgTypes[35]
+	mi := &file_evenkeel_v1_bank_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3748,7 +4171,7 @@ func (x *LoanPayment) String() string {
 func (*LoanPayment) ProtoMessage() {}
 
 func (x *LoanPayment) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_bank_proto_msgTypes[35]
+	mi := &file_evenkeel_v1_bank_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3761,7 +4184,7 @@ func (x *LoanPayment) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LoanPayment.ProtoReflect.Descriptor instead.
 func (*LoanPayment) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_bank_proto_rawDescGZIP(), []int{35}
+	return file_evenkeel_v1_bank_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *LoanPayment) GetId() string {
@@ -3827,7 +4250,7 @@ type ListLoansRequest struct {
 
 func (x *ListLoansRequest) Reset() {
 	*x = ListLoansRequest{}
-	mi := &file_evenkeel_v1_bank_proto_msgTypes[36]
+	mi := &file_evenkeel_v1_bank_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3839,7 +4262,7 @@ func (x *ListLoansRequest) String() string {
 func (*ListLoansRequest) ProtoMessage() {}
 
 func (x *ListLoansRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_bank_proto_msgTypes[36]
+	mi := &file_evenkeel_v1_bank_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3852,7 +4275,7 @@ func (x *ListLoansRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListLoansRequest.ProtoReflect.Descriptor instead.
 func (*ListLoansRequest) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_bank_proto_rawDescGZIP(), []int{36}
+	return file_evenkeel_v1_bank_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *ListLoansRequest) GetLedger() uint32 {
@@ -3896,7 +4319,7 @@ type ListLoansResponse struct {
 
 func (x *ListLoansResponse) Reset() {
 	*x = ListLoansResponse{}
-	mi := &file_evenkeel_v1_bank_proto_msgTypes[37]
+	mi := &file_evenkeel_v1_bank_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3908,7 +4331,7 @@ func (x *ListLoansResponse) String() string {
 func (*ListLoansResponse) ProtoMessage() {}
 
 func (x *ListLoansResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_bank_proto_msgTypes[37]
+	mi := &file_evenkeel_v1_bank_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3921,7 +4344,7 @@ func (x *ListLoansResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListLoansResponse.ProtoReflect.Descriptor instead.
 func (*ListLoansResponse) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_bank_proto_rawDescGZIP(), []int{37}
+	return file_evenkeel_v1_bank_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *ListLoansResponse) GetStatus() BankStatus {
@@ -3974,7 +4397,7 @@ type PreviewScheduleRequest struct {
 
 func (x *PreviewScheduleRequest) Reset() {
 	*x = PreviewScheduleRequest{}
-	mi := &file_evenkeel_v1_bank_proto_msgTypes[38]
+	mi := &file_evenkeel_v1_bank_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3986,7 +4409,7 @@ func (x *PreviewScheduleRequest) String() string {
 func (*PreviewScheduleRequest) ProtoMessage() {}
 
 func (x *PreviewScheduleRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_bank_proto_msgTypes[38]
+	mi := &file_evenkeel_v1_bank_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3999,7 +4422,7 @@ func (x *PreviewScheduleRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PreviewScheduleRequest.ProtoReflect.Descriptor instead.
 func (*PreviewScheduleRequest) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_bank_proto_rawDescGZIP(), []int{38}
+	return file_evenkeel_v1_bank_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *PreviewScheduleRequest) GetSchedule() *ScheduleTerms {
@@ -4068,7 +4491,7 @@ type PreviewScheduleResponse struct {
 
 func (x *PreviewScheduleResponse) Reset() {
 	*x = PreviewScheduleResponse{}
-	mi := &file_evenkeel_v1_bank_proto_msgTypes[39]
+	mi := &file_evenkeel_v1_bank_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4080,7 +4503,7 @@ func (x *PreviewScheduleResponse) String() string {
 func (*PreviewScheduleResponse) ProtoMessage() {}
 
 func (x *PreviewScheduleResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_bank_proto_msgTypes[39]
+	mi := &file_evenkeel_v1_bank_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4093,7 +4516,7 @@ func (x *PreviewScheduleResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PreviewScheduleResponse.ProtoReflect.Descriptor instead.
 func (*PreviewScheduleResponse) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_bank_proto_rawDescGZIP(), []int{39}
+	return file_evenkeel_v1_bank_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *PreviewScheduleResponse) GetStatus() BankStatus {
@@ -4152,7 +4575,7 @@ type SetLimitRequest struct {
 
 func (x *SetLimitRequest) Reset() {
 	*x = SetLimitRequest{}
-	mi := &file_evenkeel_v1_bank_proto_msgTypes[40]
+	mi := &file_evenkeel_v1_bank_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4164,7 +4587,7 @@ func (x *SetLimitRequest) String() string {
 func (*SetLimitRequest) ProtoMessage() {}
 
 func (x *SetLimitRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_bank_proto_msgTypes[40]
+	mi := &file_evenkeel_v1_bank_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4177,7 +4600,7 @@ func (x *SetLimitRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetLimitRequest.ProtoReflect.Descriptor instead.
 func (*SetLimitRequest) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_bank_proto_rawDescGZIP(), []int{40}
+	return file_evenkeel_v1_bank_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *SetLimitRequest) GetLedger() uint32 {
@@ -4227,7 +4650,7 @@ type SetLimitResponse struct {
 
 func (x *SetLimitResponse) Reset() {
 	*x = SetLimitResponse{}
-	mi := &file_evenkeel_v1_bank_proto_msgTypes[41]
+	mi := &file_evenkeel_v1_bank_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4239,7 +4662,7 @@ func (x *SetLimitResponse) String() string {
 func (*SetLimitResponse) ProtoMessage() {}
 
 func (x *SetLimitResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_bank_proto_msgTypes[41]
+	mi := &file_evenkeel_v1_bank_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4252,7 +4675,7 @@ func (x *SetLimitResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetLimitResponse.ProtoReflect.Descriptor instead.
 func (*SetLimitResponse) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_bank_proto_rawDescGZIP(), []int{41}
+	return file_evenkeel_v1_bank_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *SetLimitResponse) GetStatus() BankStatus {
@@ -4292,7 +4715,7 @@ type DrawRequest struct {
 
 func (x *DrawRequest) Reset() {
 	*x = DrawRequest{}
-	mi := &file_evenkeel_v1_bank_proto_msgTypes[42]
+	mi := &file_evenkeel_v1_bank_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4304,7 +4727,7 @@ func (x *DrawRequest) String() string {
 func (*DrawRequest) ProtoMessage() {}
 
 func (x *DrawRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_bank_proto_msgTypes[42]
+	mi := &file_evenkeel_v1_bank_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4317,7 +4740,7 @@ func (x *DrawRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DrawRequest.ProtoReflect.Descriptor instead.
 func (*DrawRequest) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_bank_proto_rawDescGZIP(), []int{42}
+	return file_evenkeel_v1_bank_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *DrawRequest) GetLedger() uint32 {
@@ -4374,7 +4797,7 @@ type DrawResponse struct {
 
 func (x *DrawResponse) Reset() {
 	*x = DrawResponse{}
-	mi := &file_evenkeel_v1_bank_proto_msgTypes[43]
+	mi := &file_evenkeel_v1_bank_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4386,7 +4809,7 @@ func (x *DrawResponse) String() string {
 func (*DrawResponse) ProtoMessage() {}
 
 func (x *DrawResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_bank_proto_msgTypes[43]
+	mi := &file_evenkeel_v1_bank_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4399,7 +4822,7 @@ func (x *DrawResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DrawResponse.ProtoReflect.Descriptor instead.
 func (*DrawResponse) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_bank_proto_rawDescGZIP(), []int{43}
+	return file_evenkeel_v1_bank_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *DrawResponse) GetStatus() BankStatus {
@@ -4444,7 +4867,7 @@ type RepayRequest struct {
 
 func (x *RepayRequest) Reset() {
 	*x = RepayRequest{}
-	mi := &file_evenkeel_v1_bank_proto_msgTypes[44]
+	mi := &file_evenkeel_v1_bank_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4456,7 +4879,7 @@ func (x *RepayRequest) String() string {
 func (*RepayRequest) ProtoMessage() {}
 
 func (x *RepayRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_bank_proto_msgTypes[44]
+	mi := &file_evenkeel_v1_bank_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4469,7 +4892,7 @@ func (x *RepayRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RepayRequest.ProtoReflect.Descriptor instead.
 func (*RepayRequest) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_bank_proto_rawDescGZIP(), []int{44}
+	return file_evenkeel_v1_bank_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *RepayRequest) GetLedger() uint32 {
@@ -4545,7 +4968,7 @@ type RepayResponse struct {
 
 func (x *RepayResponse) Reset() {
 	*x = RepayResponse{}
-	mi := &file_evenkeel_v1_bank_proto_msgTypes[45]
+	mi := &file_evenkeel_v1_bank_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4557,7 +4980,7 @@ func (x *RepayResponse) String() string {
 func (*RepayResponse) ProtoMessage() {}
 
 func (x *RepayResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_bank_proto_msgTypes[45]
+	mi := &file_evenkeel_v1_bank_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4570,7 +4993,7 @@ func (x *RepayResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RepayResponse.ProtoReflect.Descriptor instead.
 func (*RepayResponse) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_bank_proto_rawDescGZIP(), []int{45}
+	return file_evenkeel_v1_bank_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *RepayResponse) GetStatus() BankStatus {
@@ -4640,7 +5063,7 @@ type ReverseRepaymentRequest struct {
 
 func (x *ReverseRepaymentRequest) Reset() {
 	*x = ReverseRepaymentRequest{}
-	mi := &file_evenkeel_v1_bank_proto_msgTypes[46]
+	mi := &file_evenkeel_v1_bank_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4652,7 +5075,7 @@ func (x *ReverseRepaymentRequest) String() string {
 func (*ReverseRepaymentRequest) ProtoMessage() {}
 
 func (x *ReverseRepaymentRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_bank_proto_msgTypes[46]
+	mi := &file_evenkeel_v1_bank_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4665,7 +5088,7 @@ func (x *ReverseRepaymentRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReverseRepaymentRequest.ProtoReflect.Descriptor instead.
 func (*ReverseRepaymentRequest) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_bank_proto_rawDescGZIP(), []int{46}
+	return file_evenkeel_v1_bank_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *ReverseRepaymentRequest) GetLedger() uint32 {
@@ -4724,7 +5147,7 @@ type ReverseRepaymentResponse struct {
 
 func (x *ReverseRepaymentResponse) Reset() {
 	*x = ReverseRepaymentResponse{}
-	mi := &file_evenkeel_v1_bank_proto_msgTypes[47]
+	mi := &file_evenkeel_v1_bank_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4736,7 +5159,7 @@ func (x *ReverseRepaymentResponse) String() string {
 func (*ReverseRepaymentResponse) ProtoMessage() {}
 
 func (x *ReverseRepaymentResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_bank_proto_msgTypes[47]
+	mi := &file_evenkeel_v1_bank_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4749,7 +5172,7 @@ func (x *ReverseRepaymentResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReverseRepaymentResponse.ProtoReflect.Descriptor instead.
 func (*ReverseRepaymentResponse) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_bank_proto_rawDescGZIP(), []int{47}
+	return file_evenkeel_v1_bank_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *ReverseRepaymentResponse) GetStatus() BankStatus {
@@ -4796,7 +5219,7 @@ type ChargeFeeRequest struct {
 
 func (x *ChargeFeeRequest) Reset() {
 	*x = ChargeFeeRequest{}
-	mi := &file_evenkeel_v1_bank_proto_msgTypes[48]
+	mi := &file_evenkeel_v1_bank_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4808,7 +5231,7 @@ func (x *ChargeFeeRequest) String() string {
 func (*ChargeFeeRequest) ProtoMessage() {}
 
 func (x *ChargeFeeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_bank_proto_msgTypes[48]
+	mi := &file_evenkeel_v1_bank_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4821,7 +5244,7 @@ func (x *ChargeFeeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChargeFeeRequest.ProtoReflect.Descriptor instead.
 func (*ChargeFeeRequest) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_bank_proto_rawDescGZIP(), []int{48}
+	return file_evenkeel_v1_bank_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *ChargeFeeRequest) GetLedger() uint32 {
@@ -4878,7 +5301,7 @@ type ChargeFeeResponse struct {
 
 func (x *ChargeFeeResponse) Reset() {
 	*x = ChargeFeeResponse{}
-	mi := &file_evenkeel_v1_bank_proto_msgTypes[49]
+	mi := &file_evenkeel_v1_bank_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4890,7 +5313,7 @@ func (x *ChargeFeeResponse) String() string {
 func (*ChargeFeeResponse) ProtoMessage() {}
 
 func (x *ChargeFeeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_bank_proto_msgTypes[49]
+	mi := &file_evenkeel_v1_bank_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4903,7 +5326,7 @@ func (x *ChargeFeeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChargeFeeResponse.ProtoReflect.Descriptor instead.
 func (*ChargeFeeResponse) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_bank_proto_rawDescGZIP(), []int{49}
+	return file_evenkeel_v1_bank_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *ChargeFeeResponse) GetStatus() BankStatus {
@@ -4948,7 +5371,7 @@ type CorrectRequest struct {
 
 func (x *CorrectRequest) Reset() {
 	*x = CorrectRequest{}
-	mi := &file_evenkeel_v1_bank_proto_msgTypes[50]
+	mi := &file_evenkeel_v1_bank_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4960,7 +5383,7 @@ func (x *CorrectRequest) String() string {
 func (*CorrectRequest) ProtoMessage() {}
 
 func (x *CorrectRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_bank_proto_msgTypes[50]
+	mi := &file_evenkeel_v1_bank_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4973,7 +5396,7 @@ func (x *CorrectRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CorrectRequest.ProtoReflect.Descriptor instead.
 func (*CorrectRequest) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_bank_proto_rawDescGZIP(), []int{50}
+	return file_evenkeel_v1_bank_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *CorrectRequest) GetLedger() uint32 {
@@ -5051,7 +5474,7 @@ type CorrectResponse struct {
 
 func (x *CorrectResponse) Reset() {
 	*x = CorrectResponse{}
-	mi := &file_evenkeel_v1_bank_proto_msgTypes[51]
+	mi := &file_evenkeel_v1_bank_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5063,7 +5486,7 @@ func (x *CorrectResponse) String() string {
 func (*CorrectResponse) ProtoMessage() {}
 
 func (x *CorrectResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_bank_proto_msgTypes[51]
+	mi := &file_evenkeel_v1_bank_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5076,7 +5499,7 @@ func (x *CorrectResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CorrectResponse.ProtoReflect.Descriptor instead.
 func (*CorrectResponse) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_bank_proto_rawDescGZIP(), []int{51}
+	return file_evenkeel_v1_bank_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *CorrectResponse) GetStatus() BankStatus {
@@ -5114,7 +5537,7 @@ type WriteOffRequest struct {
 
 func (x *WriteOffRequest) Reset() {
 	*x = WriteOffRequest{}
-	mi := &file_evenkeel_v1_bank_proto_msgTypes[52]
+	mi := &file_evenkeel_v1_bank_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5126,7 +5549,7 @@ func (x *WriteOffRequest) String() string {
 func (*WriteOffRequest) ProtoMessage() {}
 
 func (x *WriteOffRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_bank_proto_msgTypes[52]
+	mi := &file_evenkeel_v1_bank_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5139,7 +5562,7 @@ func (x *WriteOffRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WriteOffRequest.ProtoReflect.Descriptor instead.
 func (*WriteOffRequest) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_bank_proto_rawDescGZIP(), []int{52}
+	return file_evenkeel_v1_bank_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *WriteOffRequest) GetLedger() uint32 {
@@ -5191,7 +5614,7 @@ type WriteOffResponse struct {
 
 func (x *WriteOffResponse) Reset() {
 	*x = WriteOffResponse{}
-	mi := &file_evenkeel_v1_bank_proto_msgTypes[53]
+	mi := &file_evenkeel_v1_bank_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5203,7 +5626,7 @@ func (x *WriteOffResponse) String() string {
 func (*WriteOffResponse) ProtoMessage() {}
 
 func (x *WriteOffResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_bank_proto_msgTypes[53]
+	mi := &file_evenkeel_v1_bank_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5216,7 +5639,7 @@ func (x *WriteOffResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WriteOffResponse.ProtoReflect.Descriptor instead.
 func (*WriteOffResponse) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_bank_proto_rawDescGZIP(), []int{53}
+	return file_evenkeel_v1_bank_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *WriteOffResponse) GetStatus() BankStatus {
@@ -5262,7 +5685,7 @@ type ChangeLoanRequest struct {
 
 func (x *ChangeLoanRequest) Reset() {
 	*x = ChangeLoanRequest{}
-	mi := &file_evenkeel_v1_bank_proto_msgTypes[54]
+	mi := &file_evenkeel_v1_bank_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5274,7 +5697,7 @@ func (x *ChangeLoanRequest) String() string {
 func (*ChangeLoanRequest) ProtoMessage() {}
 
 func (x *ChangeLoanRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_bank_proto_msgTypes[54]
+	mi := &file_evenkeel_v1_bank_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5287,7 +5710,7 @@ func (x *ChangeLoanRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangeLoanRequest.ProtoReflect.Descriptor instead.
 func (*ChangeLoanRequest) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_bank_proto_rawDescGZIP(), []int{54}
+	return file_evenkeel_v1_bank_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *ChangeLoanRequest) GetLedger() uint32 {
@@ -5344,7 +5767,7 @@ type ChangeLoanResponse struct {
 
 func (x *ChangeLoanResponse) Reset() {
 	*x = ChangeLoanResponse{}
-	mi := &file_evenkeel_v1_bank_proto_msgTypes[55]
+	mi := &file_evenkeel_v1_bank_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5356,7 +5779,7 @@ func (x *ChangeLoanResponse) String() string {
 func (*ChangeLoanResponse) ProtoMessage() {}
 
 func (x *ChangeLoanResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_bank_proto_msgTypes[55]
+	mi := &file_evenkeel_v1_bank_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5369,7 +5792,7 @@ func (x *ChangeLoanResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangeLoanResponse.ProtoReflect.Descriptor instead.
 func (*ChangeLoanResponse) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_bank_proto_rawDescGZIP(), []int{55}
+	return file_evenkeel_v1_bank_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *ChangeLoanResponse) GetStatus() BankStatus {
@@ -5408,7 +5831,7 @@ type PreviewChangeRequest struct {
 
 func (x *PreviewChangeRequest) Reset() {
 	*x = PreviewChangeRequest{}
-	mi := &file_evenkeel_v1_bank_proto_msgTypes[56]
+	mi := &file_evenkeel_v1_bank_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5420,7 +5843,7 @@ func (x *PreviewChangeRequest) String() string {
 func (*PreviewChangeRequest) ProtoMessage() {}
 
 func (x *PreviewChangeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_bank_proto_msgTypes[56]
+	mi := &file_evenkeel_v1_bank_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5433,7 +5856,7 @@ func (x *PreviewChangeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PreviewChangeRequest.ProtoReflect.Descriptor instead.
 func (*PreviewChangeRequest) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_bank_proto_rawDescGZIP(), []int{56}
+	return file_evenkeel_v1_bank_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *PreviewChangeRequest) GetLedger() uint32 {
@@ -5482,7 +5905,7 @@ type PreviewChangeResponse struct {
 
 func (x *PreviewChangeResponse) Reset() {
 	*x = PreviewChangeResponse{}
-	mi := &file_evenkeel_v1_bank_proto_msgTypes[57]
+	mi := &file_evenkeel_v1_bank_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5494,7 +5917,7 @@ func (x *PreviewChangeResponse) String() string {
 func (*PreviewChangeResponse) ProtoMessage() {}
 
 func (x *PreviewChangeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_bank_proto_msgTypes[57]
+	mi := &file_evenkeel_v1_bank_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5507,7 +5930,7 @@ func (x *PreviewChangeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PreviewChangeResponse.ProtoReflect.Descriptor instead.
 func (*PreviewChangeResponse) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_bank_proto_rawDescGZIP(), []int{57}
+	return file_evenkeel_v1_bank_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *PreviewChangeResponse) GetStatus() BankStatus {
@@ -5554,7 +5977,7 @@ type WaiveRequest struct {
 
 func (x *WaiveRequest) Reset() {
 	*x = WaiveRequest{}
-	mi := &file_evenkeel_v1_bank_proto_msgTypes[58]
+	mi := &file_evenkeel_v1_bank_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5566,7 +5989,7 @@ func (x *WaiveRequest) String() string {
 func (*WaiveRequest) ProtoMessage() {}
 
 func (x *WaiveRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_bank_proto_msgTypes[58]
+	mi := &file_evenkeel_v1_bank_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5579,7 +6002,7 @@ func (x *WaiveRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WaiveRequest.ProtoReflect.Descriptor instead.
 func (*WaiveRequest) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_bank_proto_rawDescGZIP(), []int{58}
+	return file_evenkeel_v1_bank_proto_rawDescGZIP(), []int{63}
 }
 
 func (x *WaiveRequest) GetLedger() uint32 {
@@ -5658,7 +6081,7 @@ type WaiveResponse struct {
 
 func (x *WaiveResponse) Reset() {
 	*x = WaiveResponse{}
-	mi := &file_evenkeel_v1_bank_proto_msgTypes[59]
+	mi := &file_evenkeel_v1_bank_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5670,7 +6093,7 @@ func (x *WaiveResponse) String() string {
 func (*WaiveResponse) ProtoMessage() {}
 
 func (x *WaiveResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_bank_proto_msgTypes[59]
+	mi := &file_evenkeel_v1_bank_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5683,7 +6106,7 @@ func (x *WaiveResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WaiveResponse.ProtoReflect.Descriptor instead.
 func (*WaiveResponse) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_bank_proto_rawDescGZIP(), []int{59}
+	return file_evenkeel_v1_bank_proto_rawDescGZIP(), []int{64}
 }
 
 func (x *WaiveResponse) GetStatus() BankStatus {
@@ -5734,7 +6157,7 @@ type RefundFeeRequest struct {
 
 func (x *RefundFeeRequest) Reset() {
 	*x = RefundFeeRequest{}
-	mi := &file_evenkeel_v1_bank_proto_msgTypes[60]
+	mi := &file_evenkeel_v1_bank_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5746,7 +6169,7 @@ func (x *RefundFeeRequest) String() string {
 func (*RefundFeeRequest) ProtoMessage() {}
 
 func (x *RefundFeeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_bank_proto_msgTypes[60]
+	mi := &file_evenkeel_v1_bank_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5759,7 +6182,7 @@ func (x *RefundFeeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RefundFeeRequest.ProtoReflect.Descriptor instead.
 func (*RefundFeeRequest) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_bank_proto_rawDescGZIP(), []int{60}
+	return file_evenkeel_v1_bank_proto_rawDescGZIP(), []int{65}
 }
 
 func (x *RefundFeeRequest) GetLedger() uint32 {
@@ -5823,15 +6246,17 @@ type RefundFeeResponse struct {
 	Status  BankStatus             `protobuf:"varint,1,opt,name=status,proto3,enum=evenkeel.v1.BankStatus" json:"status,omitempty"`
 	Message string                 `protobuf:"bytes,2,opt,name=message,proto3" json:"message,omitempty"`
 	// The business day on which the order was booked.
-	Day           string `protobuf:"bytes,3,opt,name=day,proto3" json:"day,omitempty"`
-	Amount        string `protobuf:"bytes,4,opt,name=amount,proto3" json:"amount,omitempty"`
+	Day    string `protobuf:"bytes,3,opt,name=day,proto3" json:"day,omitempty"`
+	Amount string `protobuf:"bytes,4,opt,name=amount,proto3" json:"amount,omitempty"`
+	// The overdraft interest that the fees had cost in charged months, which is refunded too.
+	Interest      string `protobuf:"bytes,5,opt,name=interest,proto3" json:"interest,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *RefundFeeResponse) Reset() {
 	*x = RefundFeeResponse{}
-	mi := &file_evenkeel_v1_bank_proto_msgTypes[61]
+	mi := &file_evenkeel_v1_bank_proto_msgTypes[66]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5843,7 +6268,7 @@ func (x *RefundFeeResponse) String() string {
 func (*RefundFeeResponse) ProtoMessage() {}
 
 func (x *RefundFeeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_bank_proto_msgTypes[61]
+	mi := &file_evenkeel_v1_bank_proto_msgTypes[66]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5856,7 +6281,7 @@ func (x *RefundFeeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RefundFeeResponse.ProtoReflect.Descriptor instead.
 func (*RefundFeeResponse) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_bank_proto_rawDescGZIP(), []int{61}
+	return file_evenkeel_v1_bank_proto_rawDescGZIP(), []int{66}
 }
 
 func (x *RefundFeeResponse) GetStatus() BankStatus {
@@ -5887,6 +6312,13 @@ func (x *RefundFeeResponse) GetAmount() string {
 	return ""
 }
 
+func (x *RefundFeeResponse) GetInterest() string {
+	if x != nil {
+		return x.Interest
+	}
+	return ""
+}
+
 type CancelLoanRequest struct {
 	state    protoimpl.MessageState `protogen:"open.v1"`
 	Ledger   uint32                 `protobuf:"varint,1,opt,name=ledger,proto3" json:"ledger,omitempty"`
@@ -5901,7 +6333,7 @@ type CancelLoanRequest struct {
 
 func (x *CancelLoanRequest) Reset() {
 	*x = CancelLoanRequest{}
-	mi := &file_evenkeel_v1_bank_proto_msgTypes[62]
+	mi := &file_evenkeel_v1_bank_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5913,7 +6345,7 @@ func (x *CancelLoanRequest) String() string {
 func (*CancelLoanRequest) ProtoMessage() {}
 
 func (x *CancelLoanRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_bank_proto_msgTypes[62]
+	mi := &file_evenkeel_v1_bank_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5926,7 +6358,7 @@ func (x *CancelLoanRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelLoanRequest.ProtoReflect.Descriptor instead.
 func (*CancelLoanRequest) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_bank_proto_rawDescGZIP(), []int{62}
+	return file_evenkeel_v1_bank_proto_rawDescGZIP(), []int{67}
 }
 
 func (x *CancelLoanRequest) GetLedger() uint32 {
@@ -5976,7 +6408,7 @@ type CancelLoanResponse struct {
 
 func (x *CancelLoanResponse) Reset() {
 	*x = CancelLoanResponse{}
-	mi := &file_evenkeel_v1_bank_proto_msgTypes[63]
+	mi := &file_evenkeel_v1_bank_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5988,7 +6420,7 @@ func (x *CancelLoanResponse) String() string {
 func (*CancelLoanResponse) ProtoMessage() {}
 
 func (x *CancelLoanResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_bank_proto_msgTypes[63]
+	mi := &file_evenkeel_v1_bank_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6001,7 +6433,7 @@ func (x *CancelLoanResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelLoanResponse.ProtoReflect.Descriptor instead.
 func (*CancelLoanResponse) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_bank_proto_rawDescGZIP(), []int{63}
+	return file_evenkeel_v1_bank_proto_rawDescGZIP(), []int{68}
 }
 
 func (x *CancelLoanResponse) GetStatus() BankStatus {
@@ -6042,7 +6474,7 @@ type UndoOrderRequest struct {
 
 func (x *UndoOrderRequest) Reset() {
 	*x = UndoOrderRequest{}
-	mi := &file_evenkeel_v1_bank_proto_msgTypes[64]
+	mi := &file_evenkeel_v1_bank_proto_msgTypes[69]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6054,7 +6486,7 @@ func (x *UndoOrderRequest) String() string {
 func (*UndoOrderRequest) ProtoMessage() {}
 
 func (x *UndoOrderRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_bank_proto_msgTypes[64]
+	mi := &file_evenkeel_v1_bank_proto_msgTypes[69]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6067,7 +6499,7 @@ func (x *UndoOrderRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UndoOrderRequest.ProtoReflect.Descriptor instead.
 func (*UndoOrderRequest) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_bank_proto_rawDescGZIP(), []int{64}
+	return file_evenkeel_v1_bank_proto_rawDescGZIP(), []int{69}
 }
 
 func (x *UndoOrderRequest) GetLedger() uint32 {
@@ -6124,7 +6556,7 @@ type UndoOrderResponse struct {
 
 func (x *UndoOrderResponse) Reset() {
 	*x = UndoOrderResponse{}
-	mi := &file_evenkeel_v1_bank_proto_msgTypes[65]
+	mi := &file_evenkeel_v1_bank_proto_msgTypes[70]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6136,7 +6568,7 @@ func (x *UndoOrderResponse) String() string {
 func (*UndoOrderResponse) ProtoMessage() {}
 
 func (x *UndoOrderResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_bank_proto_msgTypes[65]
+	mi := &file_evenkeel_v1_bank_proto_msgTypes[70]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6149,7 +6581,7 @@ func (x *UndoOrderResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UndoOrderResponse.ProtoReflect.Descriptor instead.
 func (*UndoOrderResponse) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_bank_proto_rawDescGZIP(), []int{65}
+	return file_evenkeel_v1_bank_proto_rawDescGZIP(), []int{70}
 }
 
 func (x *UndoOrderResponse) GetStatus() BankStatus {
@@ -6214,14 +6646,20 @@ type ImportLoanRequest struct {
 	// The day at whose start the amounts are valid. If it is closed, the loan gets the interest and
 	// collections since then. The default is the day fixed by the `key` of ImportLoans, or else the
 	// open business day.
-	AsOfDay       string `protobuf:"bytes,22,opt,name=as_of_day,json=asOfDay,proto3" json:"as_of_day,omitempty"`
+	AsOfDay string `protobuf:"bytes,22,opt,name=as_of_day,json=asOfDay,proto3" json:"as_of_day,omitempty"`
+	// The interest that has accrued and is not yet due, rounded down, and its rest in millionths of a
+	// minor unit. The default is what the loan's principal and rate give since `interest_from_day`.
+	Accrued         string `protobuf:"bytes,23,opt,name=accrued,proto3" json:"accrued,omitempty"`
+	AccruedFraction uint32 `protobuf:"varint,24,opt,name=accrued_fraction,json=accruedFraction,proto3" json:"accrued_fraction,omitempty"`
+	// The remaining amortization term in periods, if it is longer than `count`, as in ScheduleTerms.
+	SizedOver     uint32 `protobuf:"varint,25,opt,name=sized_over,json=sizedOver,proto3" json:"sized_over,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *ImportLoanRequest) Reset() {
 	*x = ImportLoanRequest{}
-	mi := &file_evenkeel_v1_bank_proto_msgTypes[66]
+	mi := &file_evenkeel_v1_bank_proto_msgTypes[71]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6233,7 +6671,7 @@ func (x *ImportLoanRequest) String() string {
 func (*ImportLoanRequest) ProtoMessage() {}
 
 func (x *ImportLoanRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_bank_proto_msgTypes[66]
+	mi := &file_evenkeel_v1_bank_proto_msgTypes[71]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6246,7 +6684,7 @@ func (x *ImportLoanRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportLoanRequest.ProtoReflect.Descriptor instead.
 func (*ImportLoanRequest) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_bank_proto_rawDescGZIP(), []int{66}
+	return file_evenkeel_v1_bank_proto_rawDescGZIP(), []int{71}
 }
 
 func (x *ImportLoanRequest) GetLedger() uint32 {
@@ -6403,6 +6841,27 @@ func (x *ImportLoanRequest) GetAsOfDay() string {
 	return ""
 }
 
+func (x *ImportLoanRequest) GetAccrued() string {
+	if x != nil {
+		return x.Accrued
+	}
+	return ""
+}
+
+func (x *ImportLoanRequest) GetAccruedFraction() uint32 {
+	if x != nil {
+		return x.AccruedFraction
+	}
+	return 0
+}
+
+func (x *ImportLoanRequest) GetSizedOver() uint32 {
+	if x != nil {
+		return x.SizedOver
+	}
+	return 0
+}
+
 type ImportLoanResponse struct {
 	state   protoimpl.MessageState `protogen:"open.v1"`
 	Status  BankStatus             `protobuf:"varint,1,opt,name=status,proto3,enum=evenkeel.v1.BankStatus" json:"status,omitempty"`
@@ -6419,7 +6878,7 @@ type ImportLoanResponse struct {
 
 func (x *ImportLoanResponse) Reset() {
 	*x = ImportLoanResponse{}
-	mi := &file_evenkeel_v1_bank_proto_msgTypes[67]
+	mi := &file_evenkeel_v1_bank_proto_msgTypes[72]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6431,7 +6890,7 @@ func (x *ImportLoanResponse) String() string {
 func (*ImportLoanResponse) ProtoMessage() {}
 
 func (x *ImportLoanResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_bank_proto_msgTypes[67]
+	mi := &file_evenkeel_v1_bank_proto_msgTypes[72]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6444,7 +6903,7 @@ func (x *ImportLoanResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportLoanResponse.ProtoReflect.Descriptor instead.
 func (*ImportLoanResponse) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_bank_proto_rawDescGZIP(), []int{67}
+	return file_evenkeel_v1_bank_proto_rawDescGZIP(), []int{72}
 }
 
 func (x *ImportLoanResponse) GetStatus() BankStatus {
@@ -6504,7 +6963,7 @@ type ImportLoansRequest struct {
 
 func (x *ImportLoansRequest) Reset() {
 	*x = ImportLoansRequest{}
-	mi := &file_evenkeel_v1_bank_proto_msgTypes[68]
+	mi := &file_evenkeel_v1_bank_proto_msgTypes[73]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6516,7 +6975,7 @@ func (x *ImportLoansRequest) String() string {
 func (*ImportLoansRequest) ProtoMessage() {}
 
 func (x *ImportLoansRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_bank_proto_msgTypes[68]
+	mi := &file_evenkeel_v1_bank_proto_msgTypes[73]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6529,7 +6988,7 @@ func (x *ImportLoansRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportLoansRequest.ProtoReflect.Descriptor instead.
 func (*ImportLoansRequest) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_bank_proto_rawDescGZIP(), []int{68}
+	return file_evenkeel_v1_bank_proto_rawDescGZIP(), []int{73}
 }
 
 func (x *ImportLoansRequest) GetLedger() uint32 {
@@ -6567,7 +7026,7 @@ type ImportLoansResponse struct {
 
 func (x *ImportLoansResponse) Reset() {
 	*x = ImportLoansResponse{}
-	mi := &file_evenkeel_v1_bank_proto_msgTypes[69]
+	mi := &file_evenkeel_v1_bank_proto_msgTypes[74]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6579,7 +7038,7 @@ func (x *ImportLoansResponse) String() string {
 func (*ImportLoansResponse) ProtoMessage() {}
 
 func (x *ImportLoansResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_bank_proto_msgTypes[69]
+	mi := &file_evenkeel_v1_bank_proto_msgTypes[74]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6592,7 +7051,7 @@ func (x *ImportLoansResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportLoansResponse.ProtoReflect.Descriptor instead.
 func (*ImportLoansResponse) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_bank_proto_rawDescGZIP(), []int{69}
+	return file_evenkeel_v1_bank_proto_rawDescGZIP(), []int{74}
 }
 
 func (x *ImportLoansResponse) GetStatus() BankStatus {
@@ -6636,7 +7095,7 @@ type ImportDepositsRequest struct {
 
 func (x *ImportDepositsRequest) Reset() {
 	*x = ImportDepositsRequest{}
-	mi := &file_evenkeel_v1_bank_proto_msgTypes[70]
+	mi := &file_evenkeel_v1_bank_proto_msgTypes[75]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6648,7 +7107,7 @@ func (x *ImportDepositsRequest) String() string {
 func (*ImportDepositsRequest) ProtoMessage() {}
 
 func (x *ImportDepositsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_bank_proto_msgTypes[70]
+	mi := &file_evenkeel_v1_bank_proto_msgTypes[75]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6661,7 +7120,7 @@ func (x *ImportDepositsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportDepositsRequest.ProtoReflect.Descriptor instead.
 func (*ImportDepositsRequest) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_bank_proto_rawDescGZIP(), []int{70}
+	return file_evenkeel_v1_bank_proto_rawDescGZIP(), []int{75}
 }
 
 func (x *ImportDepositsRequest) GetLedger() uint32 {
@@ -6725,14 +7184,24 @@ type ImportDepositRequest struct {
 	// The interest that is earned and not posted, before tax.
 	Accrued string `protobuf:"bytes,10,opt,name=accrued,proto3" json:"accrued,omitempty"`
 	// The part of `amount` with which the current term began. The default is all of it.
-	Principal     string `protobuf:"bytes,11,opt,name=principal,proto3" json:"principal,omitempty"`
+	Principal string `protobuf:"bytes,11,opt,name=principal,proto3" json:"principal,omitempty"`
+	// The rest of `accrued`, in millionths of a minor unit.
+	AccruedFraction uint32 `protobuf:"varint,12,opt,name=accrued_fraction,json=accruedFraction,proto3" json:"accrued_fraction,omitempty"`
+	// The interest posted in the current term, before tax. Required if the product's penalty depends
+	// on it, unless `amount` less `principal` shows it.
+	Posted string `protobuf:"bytes,13,opt,name=posted,proto3" json:"posted,omitempty"`
+	// Whether the current term is a renewal: `yes` or `no`. Required while it could be in its days of grace.
+	Renewed string `protobuf:"bytes,14,opt,name=renewed,proto3" json:"renewed,omitempty"`
+	// An IBAN or account number to register for the deposit.
+	Name          string          `protobuf:"bytes,15,opt,name=name,proto3" json:"name,omitempty"`
+	Blocks        *ImportedBlocks `protobuf:"bytes,16,opt,name=blocks,proto3" json:"blocks,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *ImportDepositRequest) Reset() {
 	*x = ImportDepositRequest{}
-	mi := &file_evenkeel_v1_bank_proto_msgTypes[71]
+	mi := &file_evenkeel_v1_bank_proto_msgTypes[76]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6744,7 +7213,7 @@ func (x *ImportDepositRequest) String() string {
 func (*ImportDepositRequest) ProtoMessage() {}
 
 func (x *ImportDepositRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_bank_proto_msgTypes[71]
+	mi := &file_evenkeel_v1_bank_proto_msgTypes[76]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6757,7 +7226,7 @@ func (x *ImportDepositRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportDepositRequest.ProtoReflect.Descriptor instead.
 func (*ImportDepositRequest) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_bank_proto_rawDescGZIP(), []int{71}
+	return file_evenkeel_v1_bank_proto_rawDescGZIP(), []int{76}
 }
 
 func (x *ImportDepositRequest) GetCustomer() string {
@@ -6837,6 +7306,759 @@ func (x *ImportDepositRequest) GetPrincipal() string {
 	return ""
 }
 
+func (x *ImportDepositRequest) GetAccruedFraction() uint32 {
+	if x != nil {
+		return x.AccruedFraction
+	}
+	return 0
+}
+
+func (x *ImportDepositRequest) GetPosted() string {
+	if x != nil {
+		return x.Posted
+	}
+	return ""
+}
+
+func (x *ImportDepositRequest) GetRenewed() string {
+	if x != nil {
+		return x.Renewed
+	}
+	return ""
+}
+
+func (x *ImportDepositRequest) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *ImportDepositRequest) GetBlocks() *ImportedBlocks {
+	if x != nil {
+		return x.Blocks
+	}
+	return nil
+}
+
+// The blocks with which an account or a deposit is imported.
+type ImportedBlocks struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// `debits`, `credits`, `both`, or empty.
+	Sides string `protobuf:"bytes,1,opt,name=sides,proto3" json:"sides,omitempty"`
+	// An amount that is blocked, as for a garnishment.
+	Amount string `protobuf:"bytes,2,opt,name=amount,proto3" json:"amount,omitempty"`
+	Reason string `protobuf:"bytes,3,opt,name=reason,proto3" json:"reason,omitempty"`
+	// Their last day, in UTC. Without it they last until they are lifted.
+	UntilDay      string `protobuf:"bytes,4,opt,name=until_day,json=untilDay,proto3" json:"until_day,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ImportedBlocks) Reset() {
+	*x = ImportedBlocks{}
+	mi := &file_evenkeel_v1_bank_proto_msgTypes[77]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ImportedBlocks) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ImportedBlocks) ProtoMessage() {}
+
+func (x *ImportedBlocks) ProtoReflect() protoreflect.Message {
+	mi := &file_evenkeel_v1_bank_proto_msgTypes[77]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ImportedBlocks.ProtoReflect.Descriptor instead.
+func (*ImportedBlocks) Descriptor() ([]byte, []int) {
+	return file_evenkeel_v1_bank_proto_rawDescGZIP(), []int{77}
+}
+
+func (x *ImportedBlocks) GetSides() string {
+	if x != nil {
+		return x.Sides
+	}
+	return ""
+}
+
+func (x *ImportedBlocks) GetAmount() string {
+	if x != nil {
+		return x.Amount
+	}
+	return ""
+}
+
+func (x *ImportedBlocks) GetReason() string {
+	if x != nil {
+		return x.Reason
+	}
+	return ""
+}
+
+func (x *ImportedBlocks) GetUntilDay() string {
+	if x != nil {
+		return x.UntilDay
+	}
+	return ""
+}
+
+// All fields but `accounts` are as in ImportDepositsRequest.
+type ImportAccountsRequest struct {
+	state  protoimpl.MessageState `protogen:"open.v1"`
+	Ledger uint32                 `protobuf:"varint,1,opt,name=ledger,proto3" json:"ledger,omitempty"`
+	// 1 to 512 accounts of different customers.
+	Accounts      []*ImportAccountRequest `protobuf:"bytes,2,rep,name=accounts,proto3" json:"accounts,omitempty"`
+	Against       uint32                  `protobuf:"varint,3,opt,name=against,proto3" json:"against,omitempty"`
+	Key           string                  `protobuf:"bytes,4,opt,name=key,proto3" json:"key,omitempty"`
+	AsOfDay       string                  `protobuf:"bytes,5,opt,name=as_of_day,json=asOfDay,proto3" json:"as_of_day,omitempty"`
+	DryRun        bool                    `protobuf:"varint,6,opt,name=dry_run,json=dryRun,proto3" json:"dry_run,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ImportAccountsRequest) Reset() {
+	*x = ImportAccountsRequest{}
+	mi := &file_evenkeel_v1_bank_proto_msgTypes[78]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ImportAccountsRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ImportAccountsRequest) ProtoMessage() {}
+
+func (x *ImportAccountsRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_evenkeel_v1_bank_proto_msgTypes[78]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ImportAccountsRequest.ProtoReflect.Descriptor instead.
+func (*ImportAccountsRequest) Descriptor() ([]byte, []int) {
+	return file_evenkeel_v1_bank_proto_rawDescGZIP(), []int{78}
+}
+
+func (x *ImportAccountsRequest) GetLedger() uint32 {
+	if x != nil {
+		return x.Ledger
+	}
+	return 0
+}
+
+func (x *ImportAccountsRequest) GetAccounts() []*ImportAccountRequest {
+	if x != nil {
+		return x.Accounts
+	}
+	return nil
+}
+
+func (x *ImportAccountsRequest) GetAgainst() uint32 {
+	if x != nil {
+		return x.Against
+	}
+	return 0
+}
+
+func (x *ImportAccountsRequest) GetKey() string {
+	if x != nil {
+		return x.Key
+	}
+	return ""
+}
+
+func (x *ImportAccountsRequest) GetAsOfDay() string {
+	if x != nil {
+		return x.AsOfDay
+	}
+	return ""
+}
+
+func (x *ImportAccountsRequest) GetDryRun() bool {
+	if x != nil {
+		return x.DryRun
+	}
+	return false
+}
+
+type ImportAccountRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The customer's party number. A current account that exists gets the balance on top of its own.
+	Customer string `protobuf:"bytes,1,opt,name=customer,proto3" json:"customer,omitempty"`
+	// The customer's own money, without the limit. Negative if the account is overdrawn.
+	Balance string `protobuf:"bytes,2,opt,name=balance,proto3" json:"balance,omitempty"`
+	// An IBAN or account number to register for the account.
+	Name string `protobuf:"bytes,3,opt,name=name,proto3" json:"name,omitempty"`
+	// The overdraft limit, and the loan product whose rate it bears, as in SetOverdraftRequest.
+	Limit   string `protobuf:"bytes,4,opt,name=limit,proto3" json:"limit,omitempty"`
+	Product uint32 `protobuf:"varint,5,opt,name=product,proto3" json:"product,omitempty"`
+	// The overdraft interest that has accrued and is not collected, rounded down, and its rest in
+	// millionths of a minor unit.
+	Accrued         string `protobuf:"bytes,6,opt,name=accrued,proto3" json:"accrued,omitempty"`
+	AccruedFraction uint32 `protobuf:"varint,7,opt,name=accrued_fraction,json=accruedFraction,proto3" json:"accrued_fraction,omitempty"`
+	// The first day of the account's present excess over its limit. Required if there is one.
+	ArrearsSinceDay string          `protobuf:"bytes,8,opt,name=arrears_since_day,json=arrearsSinceDay,proto3" json:"arrears_since_day,omitempty"`
+	Blocks          *ImportedBlocks `protobuf:"bytes,9,opt,name=blocks,proto3" json:"blocks,omitempty"`
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
+}
+
+func (x *ImportAccountRequest) Reset() {
+	*x = ImportAccountRequest{}
+	mi := &file_evenkeel_v1_bank_proto_msgTypes[79]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ImportAccountRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ImportAccountRequest) ProtoMessage() {}
+
+func (x *ImportAccountRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_evenkeel_v1_bank_proto_msgTypes[79]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ImportAccountRequest.ProtoReflect.Descriptor instead.
+func (*ImportAccountRequest) Descriptor() ([]byte, []int) {
+	return file_evenkeel_v1_bank_proto_rawDescGZIP(), []int{79}
+}
+
+func (x *ImportAccountRequest) GetCustomer() string {
+	if x != nil {
+		return x.Customer
+	}
+	return ""
+}
+
+func (x *ImportAccountRequest) GetBalance() string {
+	if x != nil {
+		return x.Balance
+	}
+	return ""
+}
+
+func (x *ImportAccountRequest) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *ImportAccountRequest) GetLimit() string {
+	if x != nil {
+		return x.Limit
+	}
+	return ""
+}
+
+func (x *ImportAccountRequest) GetProduct() uint32 {
+	if x != nil {
+		return x.Product
+	}
+	return 0
+}
+
+func (x *ImportAccountRequest) GetAccrued() string {
+	if x != nil {
+		return x.Accrued
+	}
+	return ""
+}
+
+func (x *ImportAccountRequest) GetAccruedFraction() uint32 {
+	if x != nil {
+		return x.AccruedFraction
+	}
+	return 0
+}
+
+func (x *ImportAccountRequest) GetArrearsSinceDay() string {
+	if x != nil {
+		return x.ArrearsSinceDay
+	}
+	return ""
+}
+
+func (x *ImportAccountRequest) GetBlocks() *ImportedBlocks {
+	if x != nil {
+		return x.Blocks
+	}
+	return nil
+}
+
+type ImportAccountsResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// `exists` if earlier calls have booked all accounts.
+	Status BankStatus `protobuf:"varint,1,opt,name=status,proto3,enum=evenkeel.v1.BankStatus" json:"status,omitempty"`
+	// For a refused account, the message begins with its position, such as `accounts[3].`.
+	Message string `protobuf:"bytes,2,opt,name=message,proto3" json:"message,omitempty"`
+	// One for each of `accounts`, in order.
+	Results       []*ImportAccountResponse `protobuf:"bytes,3,rep,name=results,proto3" json:"results,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ImportAccountsResponse) Reset() {
+	*x = ImportAccountsResponse{}
+	mi := &file_evenkeel_v1_bank_proto_msgTypes[80]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ImportAccountsResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ImportAccountsResponse) ProtoMessage() {}
+
+func (x *ImportAccountsResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_evenkeel_v1_bank_proto_msgTypes[80]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ImportAccountsResponse.ProtoReflect.Descriptor instead.
+func (*ImportAccountsResponse) Descriptor() ([]byte, []int) {
+	return file_evenkeel_v1_bank_proto_rawDescGZIP(), []int{80}
+}
+
+func (x *ImportAccountsResponse) GetStatus() BankStatus {
+	if x != nil {
+		return x.Status
+	}
+	return BankStatus_BANK_STATUS_UNSPECIFIED
+}
+
+func (x *ImportAccountsResponse) GetMessage() string {
+	if x != nil {
+		return x.Message
+	}
+	return ""
+}
+
+func (x *ImportAccountsResponse) GetResults() []*ImportAccountResponse {
+	if x != nil {
+		return x.Results
+	}
+	return nil
+}
+
+type ImportAccountResponse struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Status        BankStatus             `protobuf:"varint,1,opt,name=status,proto3,enum=evenkeel.v1.BankStatus" json:"status,omitempty"`
+	AccountId     string                 `protobuf:"bytes,2,opt,name=account_id,json=accountId,proto3" json:"account_id,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ImportAccountResponse) Reset() {
+	*x = ImportAccountResponse{}
+	mi := &file_evenkeel_v1_bank_proto_msgTypes[81]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ImportAccountResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ImportAccountResponse) ProtoMessage() {}
+
+func (x *ImportAccountResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_evenkeel_v1_bank_proto_msgTypes[81]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ImportAccountResponse.ProtoReflect.Descriptor instead.
+func (*ImportAccountResponse) Descriptor() ([]byte, []int) {
+	return file_evenkeel_v1_bank_proto_rawDescGZIP(), []int{81}
+}
+
+func (x *ImportAccountResponse) GetStatus() BankStatus {
+	if x != nil {
+		return x.Status
+	}
+	return BankStatus_BANK_STATUS_UNSPECIFIED
+}
+
+func (x *ImportAccountResponse) GetAccountId() string {
+	if x != nil {
+		return x.AccountId
+	}
+	return ""
+}
+
+// All fields but `loans` are as in ImportDepositsRequest.
+type ImportCreditLinesRequest struct {
+	state  protoimpl.MessageState `protogen:"open.v1"`
+	Ledger uint32                 `protobuf:"varint,1,opt,name=ledger,proto3" json:"ledger,omitempty"`
+	// 1 to 512 different credit lines.
+	Loans         []*ImportCreditLineRequest `protobuf:"bytes,2,rep,name=loans,proto3" json:"loans,omitempty"`
+	Against       uint32                     `protobuf:"varint,3,opt,name=against,proto3" json:"against,omitempty"`
+	Key           string                     `protobuf:"bytes,4,opt,name=key,proto3" json:"key,omitempty"`
+	AsOfDay       string                     `protobuf:"bytes,5,opt,name=as_of_day,json=asOfDay,proto3" json:"as_of_day,omitempty"`
+	DryRun        bool                       `protobuf:"varint,6,opt,name=dry_run,json=dryRun,proto3" json:"dry_run,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ImportCreditLinesRequest) Reset() {
+	*x = ImportCreditLinesRequest{}
+	mi := &file_evenkeel_v1_bank_proto_msgTypes[82]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ImportCreditLinesRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ImportCreditLinesRequest) ProtoMessage() {}
+
+func (x *ImportCreditLinesRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_evenkeel_v1_bank_proto_msgTypes[82]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ImportCreditLinesRequest.ProtoReflect.Descriptor instead.
+func (*ImportCreditLinesRequest) Descriptor() ([]byte, []int) {
+	return file_evenkeel_v1_bank_proto_rawDescGZIP(), []int{82}
+}
+
+func (x *ImportCreditLinesRequest) GetLedger() uint32 {
+	if x != nil {
+		return x.Ledger
+	}
+	return 0
+}
+
+func (x *ImportCreditLinesRequest) GetLoans() []*ImportCreditLineRequest {
+	if x != nil {
+		return x.Loans
+	}
+	return nil
+}
+
+func (x *ImportCreditLinesRequest) GetAgainst() uint32 {
+	if x != nil {
+		return x.Against
+	}
+	return 0
+}
+
+func (x *ImportCreditLinesRequest) GetKey() string {
+	if x != nil {
+		return x.Key
+	}
+	return ""
+}
+
+func (x *ImportCreditLinesRequest) GetAsOfDay() string {
+	if x != nil {
+		return x.AsOfDay
+	}
+	return ""
+}
+
+func (x *ImportCreditLinesRequest) GetDryRun() bool {
+	if x != nil {
+		return x.DryRun
+	}
+	return false
+}
+
+// The first 6 fields are as in OpenLoanRequest.
+type ImportCreditLineRequest struct {
+	state    protoimpl.MessageState `protogen:"open.v1"`
+	Borrower string                 `protobuf:"bytes,1,opt,name=borrower,proto3" json:"borrower,omitempty"`
+	Loan     uint32                 `protobuf:"varint,2,opt,name=loan,proto3" json:"loan,omitempty"`
+	Product  uint32                 `protobuf:"varint,3,opt,name=product,proto3" json:"product,omitempty"`
+	Limit    string                 `protobuf:"bytes,4,opt,name=limit,proto3" json:"limit,omitempty"`
+	Margin   string                 `protobuf:"bytes,5,opt,name=margin,proto3" json:"margin,omitempty"`
+	DueDay   uint32                 `protobuf:"varint,6,opt,name=due_day,json=dueDay,proto3" json:"due_day,omitempty"`
+	// The amount that is drawn. It may be above the limit.
+	Principal string `protobuf:"bytes,7,opt,name=principal,proto3" json:"principal,omitempty"`
+	// The interest that has accrued and is not yet due, rounded down, and its rest in millionths of a
+	// minor unit. It may be negative.
+	Accrued         string `protobuf:"bytes,8,opt,name=accrued,proto3" json:"accrued,omitempty"`
+	AccruedFraction uint32 `protobuf:"varint,9,opt,name=accrued_fraction,json=accruedFraction,proto3" json:"accrued_fraction,omitempty"`
+	// The interest that has fallen due and is unpaid, and the due day of the oldest.
+	Arrears         string `protobuf:"bytes,10,opt,name=arrears,proto3" json:"arrears,omitempty"`
+	ArrearsSinceDay string `protobuf:"bytes,11,opt,name=arrears_since_day,json=arrearsSinceDay,proto3" json:"arrears_since_day,omitempty"`
+	Fees            string `protobuf:"bytes,12,opt,name=fees,proto3" json:"fees,omitempty"`
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
+}
+
+func (x *ImportCreditLineRequest) Reset() {
+	*x = ImportCreditLineRequest{}
+	mi := &file_evenkeel_v1_bank_proto_msgTypes[83]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ImportCreditLineRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ImportCreditLineRequest) ProtoMessage() {}
+
+func (x *ImportCreditLineRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_evenkeel_v1_bank_proto_msgTypes[83]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ImportCreditLineRequest.ProtoReflect.Descriptor instead.
+func (*ImportCreditLineRequest) Descriptor() ([]byte, []int) {
+	return file_evenkeel_v1_bank_proto_rawDescGZIP(), []int{83}
+}
+
+func (x *ImportCreditLineRequest) GetBorrower() string {
+	if x != nil {
+		return x.Borrower
+	}
+	return ""
+}
+
+func (x *ImportCreditLineRequest) GetLoan() uint32 {
+	if x != nil {
+		return x.Loan
+	}
+	return 0
+}
+
+func (x *ImportCreditLineRequest) GetProduct() uint32 {
+	if x != nil {
+		return x.Product
+	}
+	return 0
+}
+
+func (x *ImportCreditLineRequest) GetLimit() string {
+	if x != nil {
+		return x.Limit
+	}
+	return ""
+}
+
+func (x *ImportCreditLineRequest) GetMargin() string {
+	if x != nil {
+		return x.Margin
+	}
+	return ""
+}
+
+func (x *ImportCreditLineRequest) GetDueDay() uint32 {
+	if x != nil {
+		return x.DueDay
+	}
+	return 0
+}
+
+func (x *ImportCreditLineRequest) GetPrincipal() string {
+	if x != nil {
+		return x.Principal
+	}
+	return ""
+}
+
+func (x *ImportCreditLineRequest) GetAccrued() string {
+	if x != nil {
+		return x.Accrued
+	}
+	return ""
+}
+
+func (x *ImportCreditLineRequest) GetAccruedFraction() uint32 {
+	if x != nil {
+		return x.AccruedFraction
+	}
+	return 0
+}
+
+func (x *ImportCreditLineRequest) GetArrears() string {
+	if x != nil {
+		return x.Arrears
+	}
+	return ""
+}
+
+func (x *ImportCreditLineRequest) GetArrearsSinceDay() string {
+	if x != nil {
+		return x.ArrearsSinceDay
+	}
+	return ""
+}
+
+func (x *ImportCreditLineRequest) GetFees() string {
+	if x != nil {
+		return x.Fees
+	}
+	return ""
+}
+
+type ImportCreditLinesResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// `exists` if earlier calls have booked all credit lines.
+	Status BankStatus `protobuf:"varint,1,opt,name=status,proto3,enum=evenkeel.v1.BankStatus" json:"status,omitempty"`
+	// For a refused credit line, the message begins with its position, such as `loans[3].`.
+	Message string `protobuf:"bytes,2,opt,name=message,proto3" json:"message,omitempty"`
+	// One for each of `loans`, in order.
+	Results       []*ImportCreditLineResponse `protobuf:"bytes,3,rep,name=results,proto3" json:"results,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ImportCreditLinesResponse) Reset() {
+	*x = ImportCreditLinesResponse{}
+	mi := &file_evenkeel_v1_bank_proto_msgTypes[84]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ImportCreditLinesResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ImportCreditLinesResponse) ProtoMessage() {}
+
+func (x *ImportCreditLinesResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_evenkeel_v1_bank_proto_msgTypes[84]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ImportCreditLinesResponse.ProtoReflect.Descriptor instead.
+func (*ImportCreditLinesResponse) Descriptor() ([]byte, []int) {
+	return file_evenkeel_v1_bank_proto_rawDescGZIP(), []int{84}
+}
+
+func (x *ImportCreditLinesResponse) GetStatus() BankStatus {
+	if x != nil {
+		return x.Status
+	}
+	return BankStatus_BANK_STATUS_UNSPECIFIED
+}
+
+func (x *ImportCreditLinesResponse) GetMessage() string {
+	if x != nil {
+		return x.Message
+	}
+	return ""
+}
+
+func (x *ImportCreditLinesResponse) GetResults() []*ImportCreditLineResponse {
+	if x != nil {
+		return x.Results
+	}
+	return nil
+}
+
+type ImportCreditLineResponse struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Status        BankStatus             `protobuf:"varint,1,opt,name=status,proto3,enum=evenkeel.v1.BankStatus" json:"status,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ImportCreditLineResponse) Reset() {
+	*x = ImportCreditLineResponse{}
+	mi := &file_evenkeel_v1_bank_proto_msgTypes[85]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ImportCreditLineResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ImportCreditLineResponse) ProtoMessage() {}
+
+func (x *ImportCreditLineResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_evenkeel_v1_bank_proto_msgTypes[85]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ImportCreditLineResponse.ProtoReflect.Descriptor instead.
+func (*ImportCreditLineResponse) Descriptor() ([]byte, []int) {
+	return file_evenkeel_v1_bank_proto_rawDescGZIP(), []int{85}
+}
+
+func (x *ImportCreditLineResponse) GetStatus() BankStatus {
+	if x != nil {
+		return x.Status
+	}
+	return BankStatus_BANK_STATUS_UNSPECIFIED
+}
+
 type ImportDepositsResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// `exists` if earlier calls have booked all deposits.
@@ -6851,7 +8073,7 @@ type ImportDepositsResponse struct {
 
 func (x *ImportDepositsResponse) Reset() {
 	*x = ImportDepositsResponse{}
-	mi := &file_evenkeel_v1_bank_proto_msgTypes[72]
+	mi := &file_evenkeel_v1_bank_proto_msgTypes[86]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6863,7 +8085,7 @@ func (x *ImportDepositsResponse) String() string {
 func (*ImportDepositsResponse) ProtoMessage() {}
 
 func (x *ImportDepositsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_bank_proto_msgTypes[72]
+	mi := &file_evenkeel_v1_bank_proto_msgTypes[86]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6876,7 +8098,7 @@ func (x *ImportDepositsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportDepositsResponse.ProtoReflect.Descriptor instead.
 func (*ImportDepositsResponse) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_bank_proto_rawDescGZIP(), []int{72}
+	return file_evenkeel_v1_bank_proto_rawDescGZIP(), []int{86}
 }
 
 func (x *ImportDepositsResponse) GetStatus() BankStatus {
@@ -6910,7 +8132,7 @@ type ImportDepositResponse struct {
 
 func (x *ImportDepositResponse) Reset() {
 	*x = ImportDepositResponse{}
-	mi := &file_evenkeel_v1_bank_proto_msgTypes[73]
+	mi := &file_evenkeel_v1_bank_proto_msgTypes[87]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6922,7 +8144,7 @@ func (x *ImportDepositResponse) String() string {
 func (*ImportDepositResponse) ProtoMessage() {}
 
 func (x *ImportDepositResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_bank_proto_msgTypes[73]
+	mi := &file_evenkeel_v1_bank_proto_msgTypes[87]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6935,7 +8157,7 @@ func (x *ImportDepositResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportDepositResponse.ProtoReflect.Descriptor instead.
 func (*ImportDepositResponse) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_bank_proto_rawDescGZIP(), []int{73}
+	return file_evenkeel_v1_bank_proto_rawDescGZIP(), []int{87}
 }
 
 func (x *ImportDepositResponse) GetStatus() BankStatus {
@@ -6967,7 +8189,7 @@ type OpenInstitutionRequest struct {
 
 func (x *OpenInstitutionRequest) Reset() {
 	*x = OpenInstitutionRequest{}
-	mi := &file_evenkeel_v1_bank_proto_msgTypes[74]
+	mi := &file_evenkeel_v1_bank_proto_msgTypes[88]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6979,7 +8201,7 @@ func (x *OpenInstitutionRequest) String() string {
 func (*OpenInstitutionRequest) ProtoMessage() {}
 
 func (x *OpenInstitutionRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_bank_proto_msgTypes[74]
+	mi := &file_evenkeel_v1_bank_proto_msgTypes[88]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6992,7 +8214,7 @@ func (x *OpenInstitutionRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OpenInstitutionRequest.ProtoReflect.Descriptor instead.
 func (*OpenInstitutionRequest) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_bank_proto_rawDescGZIP(), []int{74}
+	return file_evenkeel_v1_bank_proto_rawDescGZIP(), []int{88}
 }
 
 func (x *OpenInstitutionRequest) GetLedger() uint32 {
@@ -7049,7 +8271,7 @@ type OpenInstitutionResponse struct {
 
 func (x *OpenInstitutionResponse) Reset() {
 	*x = OpenInstitutionResponse{}
-	mi := &file_evenkeel_v1_bank_proto_msgTypes[75]
+	mi := &file_evenkeel_v1_bank_proto_msgTypes[89]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7061,7 +8283,7 @@ func (x *OpenInstitutionResponse) String() string {
 func (*OpenInstitutionResponse) ProtoMessage() {}
 
 func (x *OpenInstitutionResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_bank_proto_msgTypes[75]
+	mi := &file_evenkeel_v1_bank_proto_msgTypes[89]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7074,7 +8296,7 @@ func (x *OpenInstitutionResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OpenInstitutionResponse.ProtoReflect.Descriptor instead.
 func (*OpenInstitutionResponse) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_bank_proto_rawDescGZIP(), []int{75}
+	return file_evenkeel_v1_bank_proto_rawDescGZIP(), []int{89}
 }
 
 func (x *OpenInstitutionResponse) GetStatus() BankStatus {
@@ -7186,7 +8408,7 @@ type FieldChange struct {
 
 func (x *FieldChange) Reset() {
 	*x = FieldChange{}
-	mi := &file_evenkeel_v1_bank_proto_msgTypes[76]
+	mi := &file_evenkeel_v1_bank_proto_msgTypes[90]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7198,7 +8420,7 @@ func (x *FieldChange) String() string {
 func (*FieldChange) ProtoMessage() {}
 
 func (x *FieldChange) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_bank_proto_msgTypes[76]
+	mi := &file_evenkeel_v1_bank_proto_msgTypes[90]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7211,7 +8433,7 @@ func (x *FieldChange) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FieldChange.ProtoReflect.Descriptor instead.
 func (*FieldChange) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_bank_proto_rawDescGZIP(), []int{76}
+	return file_evenkeel_v1_bank_proto_rawDescGZIP(), []int{90}
 }
 
 func (x *FieldChange) GetProduct() uint32 {
@@ -7267,7 +8489,7 @@ type WorkDaysRequest struct {
 
 func (x *WorkDaysRequest) Reset() {
 	*x = WorkDaysRequest{}
-	mi := &file_evenkeel_v1_bank_proto_msgTypes[77]
+	mi := &file_evenkeel_v1_bank_proto_msgTypes[91]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7279,7 +8501,7 @@ func (x *WorkDaysRequest) String() string {
 func (*WorkDaysRequest) ProtoMessage() {}
 
 func (x *WorkDaysRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_bank_proto_msgTypes[77]
+	mi := &file_evenkeel_v1_bank_proto_msgTypes[91]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7292,7 +8514,7 @@ func (x *WorkDaysRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WorkDaysRequest.ProtoReflect.Descriptor instead.
 func (*WorkDaysRequest) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_bank_proto_rawDescGZIP(), []int{77}
+	return file_evenkeel_v1_bank_proto_rawDescGZIP(), []int{91}
 }
 
 func (x *WorkDaysRequest) GetLedger() uint32 {
@@ -7317,14 +8539,17 @@ type WorkDaysResponse struct {
 	// them.
 	Days []*WorkedDay `protobuf:"bytes,3,rep,name=days,proto3" json:"days,omitempty"`
 	// The number of closed days that are still to be processed.
-	UnworkedDays  uint32 `protobuf:"varint,4,opt,name=unworked_days,json=unworkedDays,proto3" json:"unworked_days,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	UnworkedDays uint32 `protobuf:"varint,4,opt,name=unworked_days,json=unworkedDays,proto3" json:"unworked_days,omitempty"`
+	// If this call has finished a day: the oldest 100 credits whose note has an earlier value day, and
+	// whose interest CreditAsOf has not corrected.
+	UncorrectedTransferIds []string `protobuf:"bytes,5,rep,name=uncorrected_transfer_ids,json=uncorrectedTransferIds,proto3" json:"uncorrected_transfer_ids,omitempty"`
+	unknownFields          protoimpl.UnknownFields
+	sizeCache              protoimpl.SizeCache
 }
 
 func (x *WorkDaysResponse) Reset() {
 	*x = WorkDaysResponse{}
-	mi := &file_evenkeel_v1_bank_proto_msgTypes[78]
+	mi := &file_evenkeel_v1_bank_proto_msgTypes[92]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7336,7 +8561,7 @@ func (x *WorkDaysResponse) String() string {
 func (*WorkDaysResponse) ProtoMessage() {}
 
 func (x *WorkDaysResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_bank_proto_msgTypes[78]
+	mi := &file_evenkeel_v1_bank_proto_msgTypes[92]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7349,7 +8574,7 @@ func (x *WorkDaysResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WorkDaysResponse.ProtoReflect.Descriptor instead.
 func (*WorkDaysResponse) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_bank_proto_rawDescGZIP(), []int{78}
+	return file_evenkeel_v1_bank_proto_rawDescGZIP(), []int{92}
 }
 
 func (x *WorkDaysResponse) GetStatus() BankStatus {
@@ -7380,6 +8605,13 @@ func (x *WorkDaysResponse) GetUnworkedDays() uint32 {
 	return 0
 }
 
+func (x *WorkDaysResponse) GetUncorrectedTransferIds() []string {
+	if x != nil {
+		return x.UncorrectedTransferIds
+	}
+	return nil
+}
+
 type WorkedDay struct {
 	state    protoimpl.MessageState `protogen:"open.v1"`
 	Day      string                 `protobuf:"bytes,1,opt,name=day,proto3" json:"day,omitempty"`
@@ -7407,7 +8639,7 @@ type WorkedDay struct {
 
 func (x *WorkedDay) Reset() {
 	*x = WorkedDay{}
-	mi := &file_evenkeel_v1_bank_proto_msgTypes[79]
+	mi := &file_evenkeel_v1_bank_proto_msgTypes[93]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7419,7 +8651,7 @@ func (x *WorkedDay) String() string {
 func (*WorkedDay) ProtoMessage() {}
 
 func (x *WorkedDay) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_bank_proto_msgTypes[79]
+	mi := &file_evenkeel_v1_bank_proto_msgTypes[93]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7432,7 +8664,7 @@ func (x *WorkedDay) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WorkedDay.ProtoReflect.Descriptor instead.
 func (*WorkedDay) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_bank_proto_rawDescGZIP(), []int{79}
+	return file_evenkeel_v1_bank_proto_rawDescGZIP(), []int{93}
 }
 
 func (x *WorkedDay) GetDay() string {
@@ -7524,7 +8756,7 @@ type ListInstitutionsRequest struct {
 
 func (x *ListInstitutionsRequest) Reset() {
 	*x = ListInstitutionsRequest{}
-	mi := &file_evenkeel_v1_bank_proto_msgTypes[80]
+	mi := &file_evenkeel_v1_bank_proto_msgTypes[94]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7536,7 +8768,7 @@ func (x *ListInstitutionsRequest) String() string {
 func (*ListInstitutionsRequest) ProtoMessage() {}
 
 func (x *ListInstitutionsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_bank_proto_msgTypes[80]
+	mi := &file_evenkeel_v1_bank_proto_msgTypes[94]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7549,7 +8781,7 @@ func (x *ListInstitutionsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListInstitutionsRequest.ProtoReflect.Descriptor instead.
 func (*ListInstitutionsRequest) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_bank_proto_rawDescGZIP(), []int{80}
+	return file_evenkeel_v1_bank_proto_rawDescGZIP(), []int{94}
 }
 
 func (x *ListInstitutionsRequest) GetLimit() uint32 {
@@ -7582,7 +8814,7 @@ type ListInstitutionsResponse struct {
 
 func (x *ListInstitutionsResponse) Reset() {
 	*x = ListInstitutionsResponse{}
-	mi := &file_evenkeel_v1_bank_proto_msgTypes[81]
+	mi := &file_evenkeel_v1_bank_proto_msgTypes[95]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7594,7 +8826,7 @@ func (x *ListInstitutionsResponse) String() string {
 func (*ListInstitutionsResponse) ProtoMessage() {}
 
 func (x *ListInstitutionsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_bank_proto_msgTypes[81]
+	mi := &file_evenkeel_v1_bank_proto_msgTypes[95]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7607,7 +8839,7 @@ func (x *ListInstitutionsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListInstitutionsResponse.ProtoReflect.Descriptor instead.
 func (*ListInstitutionsResponse) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_bank_proto_rawDescGZIP(), []int{81}
+	return file_evenkeel_v1_bank_proto_rawDescGZIP(), []int{95}
 }
 
 func (x *ListInstitutionsResponse) GetStatus() BankStatus {
@@ -7660,14 +8892,16 @@ type InstitutionInfo struct {
 	// The number of dates that have ended and are not closed.
 	OverdueDays uint32 `protobuf:"varint,8,opt,name=overdue_days,json=overdueDays,proto3" json:"overdue_days,omitempty"`
 	// The number of closed days whose interest `evenkeel day run` has yet to book.
-	UnworkedDays  uint32 `protobuf:"varint,9,opt,name=unworked_days,json=unworkedDays,proto3" json:"unworked_days,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	UnworkedDays uint32 `protobuf:"varint,9,opt,name=unworked_days,json=unworkedDays,proto3" json:"unworked_days,omitempty"`
+	// The number of charges, collections and payouts that the last processed day could not book.
+	RefusedBookings uint32 `protobuf:"varint,10,opt,name=refused_bookings,json=refusedBookings,proto3" json:"refused_bookings,omitempty"`
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
 }
 
 func (x *InstitutionInfo) Reset() {
 	*x = InstitutionInfo{}
-	mi := &file_evenkeel_v1_bank_proto_msgTypes[82]
+	mi := &file_evenkeel_v1_bank_proto_msgTypes[96]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7679,7 +8913,7 @@ func (x *InstitutionInfo) String() string {
 func (*InstitutionInfo) ProtoMessage() {}
 
 func (x *InstitutionInfo) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_bank_proto_msgTypes[82]
+	mi := &file_evenkeel_v1_bank_proto_msgTypes[96]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7692,7 +8926,7 @@ func (x *InstitutionInfo) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use InstitutionInfo.ProtoReflect.Descriptor instead.
 func (*InstitutionInfo) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_bank_proto_rawDescGZIP(), []int{82}
+	return file_evenkeel_v1_bank_proto_rawDescGZIP(), []int{96}
 }
 
 func (x *InstitutionInfo) GetLedger() uint32 {
@@ -7758,6 +8992,13 @@ func (x *InstitutionInfo) GetUnworkedDays() uint32 {
 	return 0
 }
 
+func (x *InstitutionInfo) GetRefusedBookings() uint32 {
+	if x != nil {
+		return x.RefusedBookings
+	}
+	return 0
+}
+
 type GetInstitutionRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Ledger        uint32                 `protobuf:"varint,1,opt,name=ledger,proto3" json:"ledger,omitempty"`
@@ -7767,7 +9008,7 @@ type GetInstitutionRequest struct {
 
 func (x *GetInstitutionRequest) Reset() {
 	*x = GetInstitutionRequest{}
-	mi := &file_evenkeel_v1_bank_proto_msgTypes[83]
+	mi := &file_evenkeel_v1_bank_proto_msgTypes[97]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7779,7 +9020,7 @@ func (x *GetInstitutionRequest) String() string {
 func (*GetInstitutionRequest) ProtoMessage() {}
 
 func (x *GetInstitutionRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_bank_proto_msgTypes[83]
+	mi := &file_evenkeel_v1_bank_proto_msgTypes[97]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7792,7 +9033,7 @@ func (x *GetInstitutionRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetInstitutionRequest.ProtoReflect.Descriptor instead.
 func (*GetInstitutionRequest) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_bank_proto_rawDescGZIP(), []int{83}
+	return file_evenkeel_v1_bank_proto_rawDescGZIP(), []int{97}
 }
 
 func (x *GetInstitutionRequest) GetLedger() uint32 {
@@ -7817,7 +9058,7 @@ type GetInstitutionResponse struct {
 
 func (x *GetInstitutionResponse) Reset() {
 	*x = GetInstitutionResponse{}
-	mi := &file_evenkeel_v1_bank_proto_msgTypes[84]
+	mi := &file_evenkeel_v1_bank_proto_msgTypes[98]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7829,7 +9070,7 @@ func (x *GetInstitutionResponse) String() string {
 func (*GetInstitutionResponse) ProtoMessage() {}
 
 func (x *GetInstitutionResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_bank_proto_msgTypes[84]
+	mi := &file_evenkeel_v1_bank_proto_msgTypes[98]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7842,7 +9083,7 @@ func (x *GetInstitutionResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetInstitutionResponse.ProtoReflect.Descriptor instead.
 func (*GetInstitutionResponse) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_bank_proto_rawDescGZIP(), []int{84}
+	return file_evenkeel_v1_bank_proto_rawDescGZIP(), []int{98}
 }
 
 func (x *GetInstitutionResponse) GetStatus() BankStatus {
@@ -7893,7 +9134,7 @@ type ChartCode struct {
 
 func (x *ChartCode) Reset() {
 	*x = ChartCode{}
-	mi := &file_evenkeel_v1_bank_proto_msgTypes[85]
+	mi := &file_evenkeel_v1_bank_proto_msgTypes[99]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7905,7 +9146,7 @@ func (x *ChartCode) String() string {
 func (*ChartCode) ProtoMessage() {}
 
 func (x *ChartCode) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_bank_proto_msgTypes[85]
+	mi := &file_evenkeel_v1_bank_proto_msgTypes[99]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7918,7 +9159,7 @@ func (x *ChartCode) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChartCode.ProtoReflect.Descriptor instead.
 func (*ChartCode) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_bank_proto_rawDescGZIP(), []int{85}
+	return file_evenkeel_v1_bank_proto_rawDescGZIP(), []int{99}
 }
 
 func (x *ChartCode) GetCode() uint32 {
@@ -7974,16 +9215,18 @@ type ProductTerms struct {
 	// The fee that is charged once for an instalment that is more than `late_fee_days` past due.
 	LateFee     string `protobuf:"bytes,12,opt,name=late_fee,json=lateFee,proto3" json:"late_fee,omitempty"`
 	LateFeeDays uint32 `protobuf:"varint,13,opt,name=late_fee_days,json=lateFeeDays,proto3" json:"late_fee_days,omitempty"`
-	// The days past due from which an instalment loan's interest is not income until it is paid. 0
-	// means never.
+	// The days past due from which the interest of an instalment loan or overdraft is not income until
+	// it is paid. 0 means never.
 	NonAccrualDays uint32 `protobuf:"varint,14,opt,name=non_accrual_days,json=nonAccrualDays,proto3" json:"non_accrual_days,omitempty"`
-	unknownFields  protoimpl.UnknownFields
-	sizeCache      protoimpl.SizeCache
+	// True if current accounts that are overdrawn without ever having had a limit bear this rate.
+	UnarrangedOverdrafts bool `protobuf:"varint,16,opt,name=unarranged_overdrafts,json=unarrangedOverdrafts,proto3" json:"unarranged_overdrafts,omitempty"`
+	unknownFields        protoimpl.UnknownFields
+	sizeCache            protoimpl.SizeCache
 }
 
 func (x *ProductTerms) Reset() {
 	*x = ProductTerms{}
-	mi := &file_evenkeel_v1_bank_proto_msgTypes[86]
+	mi := &file_evenkeel_v1_bank_proto_msgTypes[100]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7995,7 +9238,7 @@ func (x *ProductTerms) String() string {
 func (*ProductTerms) ProtoMessage() {}
 
 func (x *ProductTerms) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_bank_proto_msgTypes[86]
+	mi := &file_evenkeel_v1_bank_proto_msgTypes[100]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8008,7 +9251,7 @@ func (x *ProductTerms) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ProductTerms.ProtoReflect.Descriptor instead.
 func (*ProductTerms) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_bank_proto_rawDescGZIP(), []int{86}
+	return file_evenkeel_v1_bank_proto_rawDescGZIP(), []int{100}
 }
 
 func (x *ProductTerms) GetProduct() uint32 {
@@ -8109,6 +9352,13 @@ func (x *ProductTerms) GetNonAccrualDays() uint32 {
 	return 0
 }
 
+func (x *ProductTerms) GetUnarrangedOverdrafts() bool {
+	if x != nil {
+		return x.UnarrangedOverdrafts
+	}
+	return false
+}
+
 // The terms of a deposit product, with the fields of the institution's file. The product's `rate`
 // is the rate of the lowest tier.
 type DepositTerms struct {
@@ -8137,7 +9387,7 @@ type DepositTerms struct {
 
 func (x *DepositTerms) Reset() {
 	*x = DepositTerms{}
-	mi := &file_evenkeel_v1_bank_proto_msgTypes[87]
+	mi := &file_evenkeel_v1_bank_proto_msgTypes[101]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8149,7 +9399,7 @@ func (x *DepositTerms) String() string {
 func (*DepositTerms) ProtoMessage() {}
 
 func (x *DepositTerms) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_bank_proto_msgTypes[87]
+	mi := &file_evenkeel_v1_bank_proto_msgTypes[101]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8162,7 +9412,7 @@ func (x *DepositTerms) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DepositTerms.ProtoReflect.Descriptor instead.
 func (*DepositTerms) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_bank_proto_rawDescGZIP(), []int{87}
+	return file_evenkeel_v1_bank_proto_rawDescGZIP(), []int{101}
 }
 
 func (x *DepositTerms) GetCode() uint32 {
@@ -8247,7 +9497,7 @@ type DepositPenalty struct {
 
 func (x *DepositPenalty) Reset() {
 	*x = DepositPenalty{}
-	mi := &file_evenkeel_v1_bank_proto_msgTypes[88]
+	mi := &file_evenkeel_v1_bank_proto_msgTypes[102]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8259,7 +9509,7 @@ func (x *DepositPenalty) String() string {
 func (*DepositPenalty) ProtoMessage() {}
 
 func (x *DepositPenalty) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_bank_proto_msgTypes[88]
+	mi := &file_evenkeel_v1_bank_proto_msgTypes[102]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8272,7 +9522,7 @@ func (x *DepositPenalty) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DepositPenalty.ProtoReflect.Descriptor instead.
 func (*DepositPenalty) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_bank_proto_rawDescGZIP(), []int{88}
+	return file_evenkeel_v1_bank_proto_rawDescGZIP(), []int{102}
 }
 
 func (x *DepositPenalty) GetDays() uint32 {
@@ -8321,7 +9571,7 @@ type RateTier struct {
 
 func (x *RateTier) Reset() {
 	*x = RateTier{}
-	mi := &file_evenkeel_v1_bank_proto_msgTypes[89]
+	mi := &file_evenkeel_v1_bank_proto_msgTypes[103]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8333,7 +9583,7 @@ func (x *RateTier) String() string {
 func (*RateTier) ProtoMessage() {}
 
 func (x *RateTier) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_bank_proto_msgTypes[89]
+	mi := &file_evenkeel_v1_bank_proto_msgTypes[103]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8346,7 +9596,7 @@ func (x *RateTier) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RateTier.ProtoReflect.Descriptor instead.
 func (*RateTier) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_bank_proto_rawDescGZIP(), []int{89}
+	return file_evenkeel_v1_bank_proto_rawDescGZIP(), []int{103}
 }
 
 func (x *RateTier) GetAbove() string {
@@ -8374,7 +9624,7 @@ type GetDayRequest struct {
 
 func (x *GetDayRequest) Reset() {
 	*x = GetDayRequest{}
-	mi := &file_evenkeel_v1_bank_proto_msgTypes[90]
+	mi := &file_evenkeel_v1_bank_proto_msgTypes[104]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8386,7 +9636,7 @@ func (x *GetDayRequest) String() string {
 func (*GetDayRequest) ProtoMessage() {}
 
 func (x *GetDayRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_bank_proto_msgTypes[90]
+	mi := &file_evenkeel_v1_bank_proto_msgTypes[104]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8399,7 +9649,7 @@ func (x *GetDayRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetDayRequest.ProtoReflect.Descriptor instead.
 func (*GetDayRequest) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_bank_proto_rawDescGZIP(), []int{90}
+	return file_evenkeel_v1_bank_proto_rawDescGZIP(), []int{104}
 }
 
 func (x *GetDayRequest) GetLedger() uint32 {
@@ -8427,7 +9677,7 @@ type GetDayResponse struct {
 
 func (x *GetDayResponse) Reset() {
 	*x = GetDayResponse{}
-	mi := &file_evenkeel_v1_bank_proto_msgTypes[91]
+	mi := &file_evenkeel_v1_bank_proto_msgTypes[105]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8439,7 +9689,7 @@ func (x *GetDayResponse) String() string {
 func (*GetDayResponse) ProtoMessage() {}
 
 func (x *GetDayResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_bank_proto_msgTypes[91]
+	mi := &file_evenkeel_v1_bank_proto_msgTypes[105]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8452,7 +9702,7 @@ func (x *GetDayResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetDayResponse.ProtoReflect.Descriptor instead.
 func (*GetDayResponse) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_bank_proto_rawDescGZIP(), []int{91}
+	return file_evenkeel_v1_bank_proto_rawDescGZIP(), []int{105}
 }
 
 func (x *GetDayResponse) GetStatus() BankStatus {
@@ -8497,7 +9747,7 @@ type BusinessDay struct {
 
 func (x *BusinessDay) Reset() {
 	*x = BusinessDay{}
-	mi := &file_evenkeel_v1_bank_proto_msgTypes[92]
+	mi := &file_evenkeel_v1_bank_proto_msgTypes[106]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8509,7 +9759,7 @@ func (x *BusinessDay) String() string {
 func (*BusinessDay) ProtoMessage() {}
 
 func (x *BusinessDay) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_bank_proto_msgTypes[92]
+	mi := &file_evenkeel_v1_bank_proto_msgTypes[106]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8522,7 +9772,7 @@ func (x *BusinessDay) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BusinessDay.ProtoReflect.Descriptor instead.
 func (*BusinessDay) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_bank_proto_rawDescGZIP(), []int{92}
+	return file_evenkeel_v1_bank_proto_rawDescGZIP(), []int{106}
 }
 
 func (x *BusinessDay) GetDay() string {
@@ -8587,7 +9837,7 @@ type DayCut struct {
 
 func (x *DayCut) Reset() {
 	*x = DayCut{}
-	mi := &file_evenkeel_v1_bank_proto_msgTypes[93]
+	mi := &file_evenkeel_v1_bank_proto_msgTypes[107]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8599,7 +9849,7 @@ func (x *DayCut) String() string {
 func (*DayCut) ProtoMessage() {}
 
 func (x *DayCut) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_bank_proto_msgTypes[93]
+	mi := &file_evenkeel_v1_bank_proto_msgTypes[107]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8612,7 +9862,7 @@ func (x *DayCut) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DayCut.ProtoReflect.Descriptor instead.
 func (*DayCut) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_bank_proto_rawDescGZIP(), []int{93}
+	return file_evenkeel_v1_bank_proto_rawDescGZIP(), []int{107}
 }
 
 func (x *DayCut) GetUnit() uint32 {
@@ -8641,7 +9891,7 @@ type DayBalance struct {
 
 func (x *DayBalance) Reset() {
 	*x = DayBalance{}
-	mi := &file_evenkeel_v1_bank_proto_msgTypes[94]
+	mi := &file_evenkeel_v1_bank_proto_msgTypes[108]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8653,7 +9903,7 @@ func (x *DayBalance) String() string {
 func (*DayBalance) ProtoMessage() {}
 
 func (x *DayBalance) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_bank_proto_msgTypes[94]
+	mi := &file_evenkeel_v1_bank_proto_msgTypes[108]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8666,7 +9916,7 @@ func (x *DayBalance) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DayBalance.ProtoReflect.Descriptor instead.
 func (*DayBalance) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_bank_proto_rawDescGZIP(), []int{94}
+	return file_evenkeel_v1_bank_proto_rawDescGZIP(), []int{108}
 }
 
 func (x *DayBalance) GetCode() uint32 {
@@ -8696,7 +9946,7 @@ type ListDaysRequest struct {
 
 func (x *ListDaysRequest) Reset() {
 	*x = ListDaysRequest{}
-	mi := &file_evenkeel_v1_bank_proto_msgTypes[95]
+	mi := &file_evenkeel_v1_bank_proto_msgTypes[109]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8708,7 +9958,7 @@ func (x *ListDaysRequest) String() string {
 func (*ListDaysRequest) ProtoMessage() {}
 
 func (x *ListDaysRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_bank_proto_msgTypes[95]
+	mi := &file_evenkeel_v1_bank_proto_msgTypes[109]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8721,7 +9971,7 @@ func (x *ListDaysRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListDaysRequest.ProtoReflect.Descriptor instead.
 func (*ListDaysRequest) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_bank_proto_rawDescGZIP(), []int{95}
+	return file_evenkeel_v1_bank_proto_rawDescGZIP(), []int{109}
 }
 
 func (x *ListDaysRequest) GetLedger() uint32 {
@@ -8758,7 +10008,7 @@ type ListDaysResponse struct {
 
 func (x *ListDaysResponse) Reset() {
 	*x = ListDaysResponse{}
-	mi := &file_evenkeel_v1_bank_proto_msgTypes[96]
+	mi := &file_evenkeel_v1_bank_proto_msgTypes[110]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8770,7 +10020,7 @@ func (x *ListDaysResponse) String() string {
 func (*ListDaysResponse) ProtoMessage() {}
 
 func (x *ListDaysResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_bank_proto_msgTypes[96]
+	mi := &file_evenkeel_v1_bank_proto_msgTypes[110]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8783,7 +10033,7 @@ func (x *ListDaysResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListDaysResponse.ProtoReflect.Descriptor instead.
 func (*ListDaysResponse) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_bank_proto_rawDescGZIP(), []int{96}
+	return file_evenkeel_v1_bank_proto_rawDescGZIP(), []int{110}
 }
 
 func (x *ListDaysResponse) GetStatus() BankStatus {
@@ -8827,7 +10077,7 @@ type CloseDayRequest struct {
 
 func (x *CloseDayRequest) Reset() {
 	*x = CloseDayRequest{}
-	mi := &file_evenkeel_v1_bank_proto_msgTypes[97]
+	mi := &file_evenkeel_v1_bank_proto_msgTypes[111]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8839,7 +10089,7 @@ func (x *CloseDayRequest) String() string {
 func (*CloseDayRequest) ProtoMessage() {}
 
 func (x *CloseDayRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_bank_proto_msgTypes[97]
+	mi := &file_evenkeel_v1_bank_proto_msgTypes[111]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8852,7 +10102,7 @@ func (x *CloseDayRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CloseDayRequest.ProtoReflect.Descriptor instead.
 func (*CloseDayRequest) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_bank_proto_rawDescGZIP(), []int{97}
+	return file_evenkeel_v1_bank_proto_rawDescGZIP(), []int{111}
 }
 
 func (x *CloseDayRequest) GetLedger() uint32 {
@@ -8887,7 +10137,7 @@ type CloseDayResponse struct {
 
 func (x *CloseDayResponse) Reset() {
 	*x = CloseDayResponse{}
-	mi := &file_evenkeel_v1_bank_proto_msgTypes[98]
+	mi := &file_evenkeel_v1_bank_proto_msgTypes[112]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8899,7 +10149,7 @@ func (x *CloseDayResponse) String() string {
 func (*CloseDayResponse) ProtoMessage() {}
 
 func (x *CloseDayResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_bank_proto_msgTypes[98]
+	mi := &file_evenkeel_v1_bank_proto_msgTypes[112]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8912,7 +10162,7 @@ func (x *CloseDayResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CloseDayResponse.ProtoReflect.Descriptor instead.
 func (*CloseDayResponse) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_bank_proto_rawDescGZIP(), []int{98}
+	return file_evenkeel_v1_bank_proto_rawDescGZIP(), []int{112}
 }
 
 func (x *CloseDayResponse) GetStatus() BankStatus {
@@ -8948,7 +10198,7 @@ type CloseYearRequest struct {
 
 func (x *CloseYearRequest) Reset() {
 	*x = CloseYearRequest{}
-	mi := &file_evenkeel_v1_bank_proto_msgTypes[99]
+	mi := &file_evenkeel_v1_bank_proto_msgTypes[113]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8960,7 +10210,7 @@ func (x *CloseYearRequest) String() string {
 func (*CloseYearRequest) ProtoMessage() {}
 
 func (x *CloseYearRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_bank_proto_msgTypes[99]
+	mi := &file_evenkeel_v1_bank_proto_msgTypes[113]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8973,7 +10223,7 @@ func (x *CloseYearRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CloseYearRequest.ProtoReflect.Descriptor instead.
 func (*CloseYearRequest) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_bank_proto_rawDescGZIP(), []int{99}
+	return file_evenkeel_v1_bank_proto_rawDescGZIP(), []int{113}
 }
 
 func (x *CloseYearRequest) GetLedger() uint32 {
@@ -9013,7 +10263,7 @@ type CloseYearResponse struct {
 
 func (x *CloseYearResponse) Reset() {
 	*x = CloseYearResponse{}
-	mi := &file_evenkeel_v1_bank_proto_msgTypes[100]
+	mi := &file_evenkeel_v1_bank_proto_msgTypes[114]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9025,7 +10275,7 @@ func (x *CloseYearResponse) String() string {
 func (*CloseYearResponse) ProtoMessage() {}
 
 func (x *CloseYearResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_bank_proto_msgTypes[100]
+	mi := &file_evenkeel_v1_bank_proto_msgTypes[114]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9038,7 +10288,7 @@ func (x *CloseYearResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CloseYearResponse.ProtoReflect.Descriptor instead.
 func (*CloseYearResponse) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_bank_proto_rawDescGZIP(), []int{100}
+	return file_evenkeel_v1_bank_proto_rawDescGZIP(), []int{114}
 }
 
 func (x *CloseYearResponse) GetStatus() BankStatus {
@@ -9091,7 +10341,7 @@ type GetReportRequest struct {
 
 func (x *GetReportRequest) Reset() {
 	*x = GetReportRequest{}
-	mi := &file_evenkeel_v1_bank_proto_msgTypes[101]
+	mi := &file_evenkeel_v1_bank_proto_msgTypes[115]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9103,7 +10353,7 @@ func (x *GetReportRequest) String() string {
 func (*GetReportRequest) ProtoMessage() {}
 
 func (x *GetReportRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_bank_proto_msgTypes[101]
+	mi := &file_evenkeel_v1_bank_proto_msgTypes[115]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9116,7 +10366,7 @@ func (x *GetReportRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetReportRequest.ProtoReflect.Descriptor instead.
 func (*GetReportRequest) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_bank_proto_rawDescGZIP(), []int{101}
+	return file_evenkeel_v1_bank_proto_rawDescGZIP(), []int{115}
 }
 
 func (x *GetReportRequest) GetLedger() uint32 {
@@ -9166,7 +10416,7 @@ type GetReportResponse struct {
 
 func (x *GetReportResponse) Reset() {
 	*x = GetReportResponse{}
-	mi := &file_evenkeel_v1_bank_proto_msgTypes[102]
+	mi := &file_evenkeel_v1_bank_proto_msgTypes[116]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9178,7 +10428,7 @@ func (x *GetReportResponse) String() string {
 func (*GetReportResponse) ProtoMessage() {}
 
 func (x *GetReportResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_bank_proto_msgTypes[102]
+	mi := &file_evenkeel_v1_bank_proto_msgTypes[116]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9191,7 +10441,7 @@ func (x *GetReportResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetReportResponse.ProtoReflect.Descriptor instead.
 func (*GetReportResponse) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_bank_proto_rawDescGZIP(), []int{102}
+	return file_evenkeel_v1_bank_proto_rawDescGZIP(), []int{116}
 }
 
 func (x *GetReportResponse) GetStatus() BankStatus {
@@ -9254,7 +10504,7 @@ type Journal struct {
 
 func (x *Journal) Reset() {
 	*x = Journal{}
-	mi := &file_evenkeel_v1_bank_proto_msgTypes[103]
+	mi := &file_evenkeel_v1_bank_proto_msgTypes[117]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9266,7 +10516,7 @@ func (x *Journal) String() string {
 func (*Journal) ProtoMessage() {}
 
 func (x *Journal) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_bank_proto_msgTypes[103]
+	mi := &file_evenkeel_v1_bank_proto_msgTypes[117]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9279,7 +10529,7 @@ func (x *Journal) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Journal.ProtoReflect.Descriptor instead.
 func (*Journal) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_bank_proto_rawDescGZIP(), []int{103}
+	return file_evenkeel_v1_bank_proto_rawDescGZIP(), []int{117}
 }
 
 func (x *Journal) GetFromDay() string {
@@ -9317,7 +10567,7 @@ type JournalLine struct {
 
 func (x *JournalLine) Reset() {
 	*x = JournalLine{}
-	mi := &file_evenkeel_v1_bank_proto_msgTypes[104]
+	mi := &file_evenkeel_v1_bank_proto_msgTypes[118]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9329,7 +10579,7 @@ func (x *JournalLine) String() string {
 func (*JournalLine) ProtoMessage() {}
 
 func (x *JournalLine) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_bank_proto_msgTypes[104]
+	mi := &file_evenkeel_v1_bank_proto_msgTypes[118]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9342,7 +10592,7 @@ func (x *JournalLine) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JournalLine.ProtoReflect.Descriptor instead.
 func (*JournalLine) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_bank_proto_rawDescGZIP(), []int{104}
+	return file_evenkeel_v1_bank_proto_rawDescGZIP(), []int{118}
 }
 
 func (x *JournalLine) GetDay() string {
@@ -9416,7 +10666,7 @@ type BalanceSheet struct {
 
 func (x *BalanceSheet) Reset() {
 	*x = BalanceSheet{}
-	mi := &file_evenkeel_v1_bank_proto_msgTypes[105]
+	mi := &file_evenkeel_v1_bank_proto_msgTypes[119]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9428,7 +10678,7 @@ func (x *BalanceSheet) String() string {
 func (*BalanceSheet) ProtoMessage() {}
 
 func (x *BalanceSheet) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_bank_proto_msgTypes[105]
+	mi := &file_evenkeel_v1_bank_proto_msgTypes[119]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9441,7 +10691,7 @@ func (x *BalanceSheet) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BalanceSheet.ProtoReflect.Descriptor instead.
 func (*BalanceSheet) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_bank_proto_rawDescGZIP(), []int{105}
+	return file_evenkeel_v1_bank_proto_rawDescGZIP(), []int{119}
 }
 
 func (x *BalanceSheet) GetAssets() *ReportSection {
@@ -9487,7 +10737,7 @@ type ProfitAndLoss struct {
 
 func (x *ProfitAndLoss) Reset() {
 	*x = ProfitAndLoss{}
-	mi := &file_evenkeel_v1_bank_proto_msgTypes[106]
+	mi := &file_evenkeel_v1_bank_proto_msgTypes[120]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9499,7 +10749,7 @@ func (x *ProfitAndLoss) String() string {
 func (*ProfitAndLoss) ProtoMessage() {}
 
 func (x *ProfitAndLoss) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_bank_proto_msgTypes[106]
+	mi := &file_evenkeel_v1_bank_proto_msgTypes[120]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9512,7 +10762,7 @@ func (x *ProfitAndLoss) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ProfitAndLoss.ProtoReflect.Descriptor instead.
 func (*ProfitAndLoss) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_bank_proto_rawDescGZIP(), []int{106}
+	return file_evenkeel_v1_bank_proto_rawDescGZIP(), []int{120}
 }
 
 func (x *ProfitAndLoss) GetFromDay() string {
@@ -9560,7 +10810,7 @@ type ReportSection struct {
 
 func (x *ReportSection) Reset() {
 	*x = ReportSection{}
-	mi := &file_evenkeel_v1_bank_proto_msgTypes[107]
+	mi := &file_evenkeel_v1_bank_proto_msgTypes[121]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9572,7 +10822,7 @@ func (x *ReportSection) String() string {
 func (*ReportSection) ProtoMessage() {}
 
 func (x *ReportSection) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_bank_proto_msgTypes[107]
+	mi := &file_evenkeel_v1_bank_proto_msgTypes[121]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9585,7 +10835,7 @@ func (x *ReportSection) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReportSection.ProtoReflect.Descriptor instead.
 func (*ReportSection) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_bank_proto_rawDescGZIP(), []int{107}
+	return file_evenkeel_v1_bank_proto_rawDescGZIP(), []int{121}
 }
 
 func (x *ReportSection) GetLines() []*ReportLine {
@@ -9617,7 +10867,7 @@ type ReportLine struct {
 
 func (x *ReportLine) Reset() {
 	*x = ReportLine{}
-	mi := &file_evenkeel_v1_bank_proto_msgTypes[108]
+	mi := &file_evenkeel_v1_bank_proto_msgTypes[122]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9629,7 +10879,7 @@ func (x *ReportLine) String() string {
 func (*ReportLine) ProtoMessage() {}
 
 func (x *ReportLine) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_bank_proto_msgTypes[108]
+	mi := &file_evenkeel_v1_bank_proto_msgTypes[122]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9642,7 +10892,7 @@ func (x *ReportLine) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReportLine.ProtoReflect.Descriptor instead.
 func (*ReportLine) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_bank_proto_rawDescGZIP(), []int{108}
+	return file_evenkeel_v1_bank_proto_rawDescGZIP(), []int{122}
 }
 
 func (x *ReportLine) GetKind() string {
@@ -9673,6 +10923,386 @@ func (x *ReportLine) GetAmount() string {
 	return ""
 }
 
+type ListPositionsRequest struct {
+	state  protoimpl.MessageState `protogen:"open.v1"`
+	Ledger uint32                 `protobuf:"varint,1,opt,name=ledger,proto3" json:"ledger,omitempty"`
+	// A closed day whose interest is booked. The default is the last closed one.
+	Day           string `protobuf:"bytes,2,opt,name=day,proto3" json:"day,omitempty"`
+	PageToken     string `protobuf:"bytes,3,opt,name=page_token,json=pageToken,proto3" json:"page_token,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ListPositionsRequest) Reset() {
+	*x = ListPositionsRequest{}
+	mi := &file_evenkeel_v1_bank_proto_msgTypes[123]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ListPositionsRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ListPositionsRequest) ProtoMessage() {}
+
+func (x *ListPositionsRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_evenkeel_v1_bank_proto_msgTypes[123]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ListPositionsRequest.ProtoReflect.Descriptor instead.
+func (*ListPositionsRequest) Descriptor() ([]byte, []int) {
+	return file_evenkeel_v1_bank_proto_rawDescGZIP(), []int{123}
+}
+
+func (x *ListPositionsRequest) GetLedger() uint32 {
+	if x != nil {
+		return x.Ledger
+	}
+	return 0
+}
+
+func (x *ListPositionsRequest) GetDay() string {
+	if x != nil {
+		return x.Day
+	}
+	return ""
+}
+
+func (x *ListPositionsRequest) GetPageToken() string {
+	if x != nil {
+		return x.PageToken
+	}
+	return ""
+}
+
+type ListPositionsResponse struct {
+	state   protoimpl.MessageState `protogen:"open.v1"`
+	Status  BankStatus             `protobuf:"varint,1,opt,name=status,proto3,enum=evenkeel.v1.BankStatus" json:"status,omitempty"`
+	Message string                 `protobuf:"bytes,2,opt,name=message,proto3" json:"message,omitempty"`
+	Day     string                 `protobuf:"bytes,3,opt,name=day,proto3" json:"day,omitempty"`
+	// A page may be empty although more follow.
+	Positions []*Position `protobuf:"bytes,4,rep,name=positions,proto3" json:"positions,omitempty"`
+	// Empty on the last page.
+	NextPageToken string `protobuf:"bytes,5,opt,name=next_page_token,json=nextPageToken,proto3" json:"next_page_token,omitempty"`
+	// Only on the last page.
+	Totals        []*PositionTotal `protobuf:"bytes,6,rep,name=totals,proto3" json:"totals,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ListPositionsResponse) Reset() {
+	*x = ListPositionsResponse{}
+	mi := &file_evenkeel_v1_bank_proto_msgTypes[124]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ListPositionsResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ListPositionsResponse) ProtoMessage() {}
+
+func (x *ListPositionsResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_evenkeel_v1_bank_proto_msgTypes[124]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ListPositionsResponse.ProtoReflect.Descriptor instead.
+func (*ListPositionsResponse) Descriptor() ([]byte, []int) {
+	return file_evenkeel_v1_bank_proto_rawDescGZIP(), []int{124}
+}
+
+func (x *ListPositionsResponse) GetStatus() BankStatus {
+	if x != nil {
+		return x.Status
+	}
+	return BankStatus_BANK_STATUS_UNSPECIFIED
+}
+
+func (x *ListPositionsResponse) GetMessage() string {
+	if x != nil {
+		return x.Message
+	}
+	return ""
+}
+
+func (x *ListPositionsResponse) GetDay() string {
+	if x != nil {
+		return x.Day
+	}
+	return ""
+}
+
+func (x *ListPositionsResponse) GetPositions() []*Position {
+	if x != nil {
+		return x.Positions
+	}
+	return nil
+}
+
+func (x *ListPositionsResponse) GetNextPageToken() string {
+	if x != nil {
+		return x.NextPageToken
+	}
+	return ""
+}
+
+func (x *ListPositionsResponse) GetTotals() []*PositionTotal {
+	if x != nil {
+		return x.Totals
+	}
+	return nil
+}
+
+// A current account, loan or deposit at the end of a day.
+type Position struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// `account`, `credit_line`, `instalment_loan` or `deposit`.
+	Kind     string `protobuf:"bytes,1,opt,name=kind,proto3" json:"kind,omitempty"`
+	Customer string `protobuf:"bytes,2,opt,name=customer,proto3" json:"customer,omitempty"`
+	// The loan's or deposit's number.
+	Number    uint32 `protobuf:"varint,3,opt,name=number,proto3" json:"number,omitempty"`
+	AccountId string `protobuf:"bytes,4,opt,name=account_id,json=accountId,proto3" json:"account_id,omitempty"`
+	// Its first IBAN or account number, if it has one.
+	Name string `protobuf:"bytes,5,opt,name=name,proto3" json:"name,omitempty"`
+	// 0 for an account without an overdraft.
+	Product uint32 `protobuf:"varint,6,opt,name=product,proto3" json:"product,omitempty"`
+	// A loan's principal, or else the customer's own money, which is negative if overdrawn.
+	Balance string `protobuf:"bytes,7,opt,name=balance,proto3" json:"balance,omitempty"`
+	// Interest that is booked on a loan or overdraft and unpaid, and a loan's unpaid fees.
+	InterestDue string `protobuf:"bytes,8,opt,name=interest_due,json=interestDue,proto3" json:"interest_due,omitempty"`
+	Fees        string `protobuf:"bytes,9,opt,name=fees,proto3" json:"fees,omitempty"`
+	// Interest up to and including the day that is not yet booked on it, rounded down.
+	Accrued string `protobuf:"bytes,10,opt,name=accrued,proto3" json:"accrued,omitempty"`
+	// The limit of an overdraft or a credit line.
+	Limit string `protobuf:"bytes,11,opt,name=limit,proto3" json:"limit,omitempty"`
+	// The yearly rate. Empty for an account without an overdraft.
+	Rate string `protobuf:"bytes,12,opt,name=rate,proto3" json:"rate,omitempty"`
+	// The last due day of an instalment loan, or the end of a deposit's term.
+	MaturityDay   string `protobuf:"bytes,13,opt,name=maturity_day,json=maturityDay,proto3" json:"maturity_day,omitempty"`
+	DaysPastDue   uint32 `protobuf:"varint,14,opt,name=days_past_due,json=daysPastDue,proto3" json:"days_past_due,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Position) Reset() {
+	*x = Position{}
+	mi := &file_evenkeel_v1_bank_proto_msgTypes[125]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Position) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Position) ProtoMessage() {}
+
+func (x *Position) ProtoReflect() protoreflect.Message {
+	mi := &file_evenkeel_v1_bank_proto_msgTypes[125]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Position.ProtoReflect.Descriptor instead.
+func (*Position) Descriptor() ([]byte, []int) {
+	return file_evenkeel_v1_bank_proto_rawDescGZIP(), []int{125}
+}
+
+func (x *Position) GetKind() string {
+	if x != nil {
+		return x.Kind
+	}
+	return ""
+}
+
+func (x *Position) GetCustomer() string {
+	if x != nil {
+		return x.Customer
+	}
+	return ""
+}
+
+func (x *Position) GetNumber() uint32 {
+	if x != nil {
+		return x.Number
+	}
+	return 0
+}
+
+func (x *Position) GetAccountId() string {
+	if x != nil {
+		return x.AccountId
+	}
+	return ""
+}
+
+func (x *Position) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *Position) GetProduct() uint32 {
+	if x != nil {
+		return x.Product
+	}
+	return 0
+}
+
+func (x *Position) GetBalance() string {
+	if x != nil {
+		return x.Balance
+	}
+	return ""
+}
+
+func (x *Position) GetInterestDue() string {
+	if x != nil {
+		return x.InterestDue
+	}
+	return ""
+}
+
+func (x *Position) GetFees() string {
+	if x != nil {
+		return x.Fees
+	}
+	return ""
+}
+
+func (x *Position) GetAccrued() string {
+	if x != nil {
+		return x.Accrued
+	}
+	return ""
+}
+
+func (x *Position) GetLimit() string {
+	if x != nil {
+		return x.Limit
+	}
+	return ""
+}
+
+func (x *Position) GetRate() string {
+	if x != nil {
+		return x.Rate
+	}
+	return ""
+}
+
+func (x *Position) GetMaturityDay() string {
+	if x != nil {
+		return x.MaturityDay
+	}
+	return ""
+}
+
+func (x *Position) GetDaysPastDue() uint32 {
+	if x != nil {
+		return x.DaysPastDue
+	}
+	return 0
+}
+
+// The positions' total for one account code. Debits are positive.
+type PositionTotal struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Code  uint32                 `protobuf:"varint,1,opt,name=code,proto3" json:"code,omitempty"`
+	// The sum of the listed amounts.
+	Listed string `protobuf:"bytes,2,opt,name=listed,proto3" json:"listed,omitempty"`
+	// For accrued interest: what the daily accruals have beyond that, from rounding, compounding and
+	// non-accrual.
+	Adjustment string `protobuf:"bytes,3,opt,name=adjustment,proto3" json:"adjustment,omitempty"`
+	// The balance sheet's figure. It is `listed` plus `adjustment`, unless other programs use the code.
+	BalanceSheet  string `protobuf:"bytes,4,opt,name=balance_sheet,json=balanceSheet,proto3" json:"balance_sheet,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *PositionTotal) Reset() {
+	*x = PositionTotal{}
+	mi := &file_evenkeel_v1_bank_proto_msgTypes[126]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *PositionTotal) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*PositionTotal) ProtoMessage() {}
+
+func (x *PositionTotal) ProtoReflect() protoreflect.Message {
+	mi := &file_evenkeel_v1_bank_proto_msgTypes[126]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use PositionTotal.ProtoReflect.Descriptor instead.
+func (*PositionTotal) Descriptor() ([]byte, []int) {
+	return file_evenkeel_v1_bank_proto_rawDescGZIP(), []int{126}
+}
+
+func (x *PositionTotal) GetCode() uint32 {
+	if x != nil {
+		return x.Code
+	}
+	return 0
+}
+
+func (x *PositionTotal) GetListed() string {
+	if x != nil {
+		return x.Listed
+	}
+	return ""
+}
+
+func (x *PositionTotal) GetAdjustment() string {
+	if x != nil {
+		return x.Adjustment
+	}
+	return ""
+}
+
+func (x *PositionTotal) GetBalanceSheet() string {
+	if x != nil {
+		return x.BalanceSheet
+	}
+	return ""
+}
+
 type GetLoanBookRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Ledger        uint32                 `protobuf:"varint,1,opt,name=ledger,proto3" json:"ledger,omitempty"`
@@ -9682,7 +11312,7 @@ type GetLoanBookRequest struct {
 
 func (x *GetLoanBookRequest) Reset() {
 	*x = GetLoanBookRequest{}
-	mi := &file_evenkeel_v1_bank_proto_msgTypes[109]
+	mi := &file_evenkeel_v1_bank_proto_msgTypes[127]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9694,7 +11324,7 @@ func (x *GetLoanBookRequest) String() string {
 func (*GetLoanBookRequest) ProtoMessage() {}
 
 func (x *GetLoanBookRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_bank_proto_msgTypes[109]
+	mi := &file_evenkeel_v1_bank_proto_msgTypes[127]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9707,7 +11337,7 @@ func (x *GetLoanBookRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetLoanBookRequest.ProtoReflect.Descriptor instead.
 func (*GetLoanBookRequest) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_bank_proto_rawDescGZIP(), []int{109}
+	return file_evenkeel_v1_bank_proto_rawDescGZIP(), []int{127}
 }
 
 func (x *GetLoanBookRequest) GetLedger() uint32 {
@@ -9735,7 +11365,7 @@ type GetLoanBookResponse struct {
 
 func (x *GetLoanBookResponse) Reset() {
 	*x = GetLoanBookResponse{}
-	mi := &file_evenkeel_v1_bank_proto_msgTypes[110]
+	mi := &file_evenkeel_v1_bank_proto_msgTypes[128]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9747,7 +11377,7 @@ func (x *GetLoanBookResponse) String() string {
 func (*GetLoanBookResponse) ProtoMessage() {}
 
 func (x *GetLoanBookResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_bank_proto_msgTypes[110]
+	mi := &file_evenkeel_v1_bank_proto_msgTypes[128]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9760,7 +11390,7 @@ func (x *GetLoanBookResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetLoanBookResponse.ProtoReflect.Descriptor instead.
 func (*GetLoanBookResponse) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_bank_proto_rawDescGZIP(), []int{110}
+	return file_evenkeel_v1_bank_proto_rawDescGZIP(), []int{128}
 }
 
 func (x *GetLoanBookResponse) GetStatus() BankStatus {
@@ -9805,7 +11435,7 @@ func (x *GetLoanBookResponse) GetClaims() string {
 	return ""
 }
 
-// The loans that are `from_days` to `to_days` past due.
+// The loans and overdrafts that are `from_days` to `to_days` past due.
 type LoanBand struct {
 	state    protoimpl.MessageState `protogen:"open.v1"`
 	FromDays uint32                 `protobuf:"varint,1,opt,name=from_days,json=fromDays,proto3" json:"from_days,omitempty"`
@@ -9821,7 +11451,7 @@ type LoanBand struct {
 
 func (x *LoanBand) Reset() {
 	*x = LoanBand{}
-	mi := &file_evenkeel_v1_bank_proto_msgTypes[111]
+	mi := &file_evenkeel_v1_bank_proto_msgTypes[129]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9833,7 +11463,7 @@ func (x *LoanBand) String() string {
 func (*LoanBand) ProtoMessage() {}
 
 func (x *LoanBand) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_bank_proto_msgTypes[111]
+	mi := &file_evenkeel_v1_bank_proto_msgTypes[129]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9846,7 +11476,7 @@ func (x *LoanBand) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LoanBand.ProtoReflect.Descriptor instead.
 func (*LoanBand) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_bank_proto_rawDescGZIP(), []int{111}
+	return file_evenkeel_v1_bank_proto_rawDescGZIP(), []int{129}
 }
 
 func (x *LoanBand) GetFromDays() uint32 {
@@ -9896,7 +11526,7 @@ type ClaimNameRequest struct {
 
 func (x *ClaimNameRequest) Reset() {
 	*x = ClaimNameRequest{}
-	mi := &file_evenkeel_v1_bank_proto_msgTypes[112]
+	mi := &file_evenkeel_v1_bank_proto_msgTypes[130]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9908,7 +11538,7 @@ func (x *ClaimNameRequest) String() string {
 func (*ClaimNameRequest) ProtoMessage() {}
 
 func (x *ClaimNameRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_bank_proto_msgTypes[112]
+	mi := &file_evenkeel_v1_bank_proto_msgTypes[130]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9921,7 +11551,7 @@ func (x *ClaimNameRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClaimNameRequest.ProtoReflect.Descriptor instead.
 func (*ClaimNameRequest) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_bank_proto_rawDescGZIP(), []int{112}
+	return file_evenkeel_v1_bank_proto_rawDescGZIP(), []int{130}
 }
 
 func (x *ClaimNameRequest) GetLedger() uint32 {
@@ -9957,7 +11587,7 @@ type ClaimNameResponse struct {
 
 func (x *ClaimNameResponse) Reset() {
 	*x = ClaimNameResponse{}
-	mi := &file_evenkeel_v1_bank_proto_msgTypes[113]
+	mi := &file_evenkeel_v1_bank_proto_msgTypes[131]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9969,7 +11599,7 @@ func (x *ClaimNameResponse) String() string {
 func (*ClaimNameResponse) ProtoMessage() {}
 
 func (x *ClaimNameResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_bank_proto_msgTypes[113]
+	mi := &file_evenkeel_v1_bank_proto_msgTypes[131]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9982,7 +11612,7 @@ func (x *ClaimNameResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClaimNameResponse.ProtoReflect.Descriptor instead.
 func (*ClaimNameResponse) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_bank_proto_rawDescGZIP(), []int{113}
+	return file_evenkeel_v1_bank_proto_rawDescGZIP(), []int{131}
 }
 
 func (x *ClaimNameResponse) GetStatus() BankStatus {
@@ -10020,7 +11650,7 @@ type ResolveNamesRequest struct {
 
 func (x *ResolveNamesRequest) Reset() {
 	*x = ResolveNamesRequest{}
-	mi := &file_evenkeel_v1_bank_proto_msgTypes[114]
+	mi := &file_evenkeel_v1_bank_proto_msgTypes[132]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10032,7 +11662,7 @@ func (x *ResolveNamesRequest) String() string {
 func (*ResolveNamesRequest) ProtoMessage() {}
 
 func (x *ResolveNamesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_bank_proto_msgTypes[114]
+	mi := &file_evenkeel_v1_bank_proto_msgTypes[132]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10045,7 +11675,7 @@ func (x *ResolveNamesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResolveNamesRequest.ProtoReflect.Descriptor instead.
 func (*ResolveNamesRequest) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_bank_proto_rawDescGZIP(), []int{114}
+	return file_evenkeel_v1_bank_proto_rawDescGZIP(), []int{132}
 }
 
 func (x *ResolveNamesRequest) GetLedger() uint32 {
@@ -10083,7 +11713,7 @@ type ResolveNamesResponse struct {
 
 func (x *ResolveNamesResponse) Reset() {
 	*x = ResolveNamesResponse{}
-	mi := &file_evenkeel_v1_bank_proto_msgTypes[115]
+	mi := &file_evenkeel_v1_bank_proto_msgTypes[133]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10095,7 +11725,7 @@ func (x *ResolveNamesResponse) String() string {
 func (*ResolveNamesResponse) ProtoMessage() {}
 
 func (x *ResolveNamesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_bank_proto_msgTypes[115]
+	mi := &file_evenkeel_v1_bank_proto_msgTypes[133]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10108,7 +11738,7 @@ func (x *ResolveNamesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResolveNamesResponse.ProtoReflect.Descriptor instead.
 func (*ResolveNamesResponse) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_bank_proto_rawDescGZIP(), []int{115}
+	return file_evenkeel_v1_bank_proto_rawDescGZIP(), []int{133}
 }
 
 func (x *ResolveNamesResponse) GetStatus() BankStatus {
@@ -10153,7 +11783,7 @@ type NamedAccount struct {
 
 func (x *NamedAccount) Reset() {
 	*x = NamedAccount{}
-	mi := &file_evenkeel_v1_bank_proto_msgTypes[116]
+	mi := &file_evenkeel_v1_bank_proto_msgTypes[134]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10165,7 +11795,7 @@ func (x *NamedAccount) String() string {
 func (*NamedAccount) ProtoMessage() {}
 
 func (x *NamedAccount) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_bank_proto_msgTypes[116]
+	mi := &file_evenkeel_v1_bank_proto_msgTypes[134]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10178,7 +11808,7 @@ func (x *NamedAccount) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NamedAccount.ProtoReflect.Descriptor instead.
 func (*NamedAccount) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_bank_proto_rawDescGZIP(), []int{116}
+	return file_evenkeel_v1_bank_proto_rawDescGZIP(), []int{134}
 }
 
 func (x *NamedAccount) GetName() string {
@@ -10213,7 +11843,7 @@ type AccountNames struct {
 
 func (x *AccountNames) Reset() {
 	*x = AccountNames{}
-	mi := &file_evenkeel_v1_bank_proto_msgTypes[117]
+	mi := &file_evenkeel_v1_bank_proto_msgTypes[135]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10225,7 +11855,7 @@ func (x *AccountNames) String() string {
 func (*AccountNames) ProtoMessage() {}
 
 func (x *AccountNames) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_bank_proto_msgTypes[117]
+	mi := &file_evenkeel_v1_bank_proto_msgTypes[135]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10238,7 +11868,7 @@ func (x *AccountNames) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AccountNames.ProtoReflect.Descriptor instead.
 func (*AccountNames) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_bank_proto_rawDescGZIP(), []int{117}
+	return file_evenkeel_v1_bank_proto_rawDescGZIP(), []int{135}
 }
 
 func (x *AccountNames) GetAccountId() string {
@@ -10286,7 +11916,7 @@ const file_evenkeel_v1_bank_proto_rawDesc = "" +
 	"\x02to\x18\a \x01(\tR\x02to\"H\n" +
 	"\x12GetCustomerRequest\x12\x16\n" +
 	"\x06ledger\x18\x01 \x01(\rR\x06ledger\x12\x1a\n" +
-	"\bcustomer\x18\x02 \x01(\tR\bcustomer\"\xae\x02\n" +
+	"\bcustomer\x18\x02 \x01(\tR\bcustomer\"\x8e\x03\n" +
 	"\x13GetCustomerResponse\x12/\n" +
 	"\x06status\x18\x01 \x01(\x0e2\x17.evenkeel.v1.BankStatusR\x06status\x12\x18\n" +
 	"\amessage\x18\x02 \x01(\tR\amessage\x12\x1d\n" +
@@ -10296,7 +11926,10 @@ const file_evenkeel_v1_bank_proto_rawDesc = "" +
 	"\tavailable\x18\x05 \x01(\tR\tavailable\x124\n" +
 	"\bdeposits\x18\x06 \x03(\v2\x18.evenkeel.v1.DepositInfoR\bdeposits\x12\x16\n" +
 	"\x06closed\x18\a \x01(\bR\x06closed\x12'\n" +
-	"\x0foverdraft_limit\x18\b \x01(\tR\x0eoverdraftLimit\"\x89\x01\n" +
+	"\x0foverdraft_limit\x18\b \x01(\tR\x0eoverdraftLimit\x125\n" +
+	"\x17overdraft_days_past_due\x18\t \x01(\rR\x14overdraftDaysPastDue\x12'\n" +
+	"\x0foverdraft_claim\x18\n" +
+	" \x01(\tR\x0eoverdraftClaim\"\x89\x01\n" +
 	"\x13SetOverdraftRequest\x12\x16\n" +
 	"\x06ledger\x18\x01 \x01(\rR\x06ledger\x12\x1a\n" +
 	"\bcustomer\x18\x02 \x01(\tR\bcustomer\x12\x14\n" +
@@ -10311,7 +11944,40 @@ const file_evenkeel_v1_bank_proto_rawDesc = "" +
 	"\x05limit\x18\x04 \x01(\tR\x05limit\x12\x18\n" +
 	"\abalance\x18\x05 \x01(\tR\abalance\x12\x18\n" +
 	"\aproduct\x18\x06 \x01(\rR\aproduct\x12\x1a\n" +
-	"\binterest\x18\a \x01(\tR\binterest\"\xc7\x01\n" +
+	"\binterest\x18\a \x01(\tR\binterest\"\x85\x01\n" +
+	"\x18WriteOffOverdraftRequest\x12\x16\n" +
+	"\x06ledger\x18\x01 \x01(\rR\x06ledger\x12\x1a\n" +
+	"\bcustomer\x18\x02 \x01(\tR\bcustomer\x12\x0e\n" +
+	"\x02id\x18\x03 \x01(\tR\x02id\x12%\n" +
+	"\x04note\x18\x04 \x01(\v2\x11.evenkeel.v1.NoteR\x04note\"\x9c\x01\n" +
+	"\x17RecoverOverdraftRequest\x12\x16\n" +
+	"\x06ledger\x18\x01 \x01(\rR\x06ledger\x12\x1a\n" +
+	"\bcustomer\x18\x02 \x01(\tR\bcustomer\x12\x0e\n" +
+	"\x02id\x18\x03 \x01(\tR\x02id\x12\x16\n" +
+	"\x06amount\x18\x04 \x01(\tR\x06amount\x12%\n" +
+	"\x04note\x18\x05 \x01(\v2\x11.evenkeel.v1.NoteR\x04note\"\x8f\x01\n" +
+	"\x18RecoverOverdraftResponse\x12/\n" +
+	"\x06status\x18\x01 \x01(\x0e2\x17.evenkeel.v1.BankStatusR\x06status\x12\x18\n" +
+	"\amessage\x18\x02 \x01(\tR\amessage\x12\x10\n" +
+	"\x03day\x18\x03 \x01(\tR\x03day\x12\x16\n" +
+	"\x06amount\x18\x04 \x01(\tR\x06amount\"\xff\x01\n" +
+	"\x11CreditAsOfRequest\x12\x16\n" +
+	"\x06ledger\x18\x01 \x01(\rR\x06ledger\x12\x0e\n" +
+	"\x02id\x18\x02 \x01(\tR\x02id\x12\x1d\n" +
+	"\n" +
+	"account_id\x18\x03 \x01(\tR\taccountId\x12\x16\n" +
+	"\x06amount\x18\x04 \x01(\tR\x06amount\x12\x1b\n" +
+	"\tvalue_day\x18\x05 \x01(\tR\bvalueDay\x12&\n" +
+	"\x0ffrom_account_id\x18\x06 \x01(\tR\rfromAccountId\x12%\n" +
+	"\x04note\x18\a \x01(\v2\x11.evenkeel.v1.NoteR\x04note\x12\x1f\n" +
+	"\vtransfer_id\x18\b \x01(\tR\n" +
+	"transferId\"\x9f\x01\n" +
+	"\x12CreditAsOfResponse\x12/\n" +
+	"\x06status\x18\x01 \x01(\x0e2\x17.evenkeel.v1.BankStatusR\x06status\x12\x18\n" +
+	"\amessage\x18\x02 \x01(\tR\amessage\x12\x10\n" +
+	"\x03day\x18\x03 \x01(\tR\x03day\x12\x1a\n" +
+	"\binterest\x18\x04 \x01(\tR\binterest\x12\x10\n" +
+	"\x03tax\x18\x05 \x01(\tR\x03tax\"\xc7\x01\n" +
 	"\x13GetStatementRequest\x12\x16\n" +
 	"\x06ledger\x18\x01 \x01(\rR\x06ledger\x12\x1d\n" +
 	"\n" +
@@ -10729,12 +12395,13 @@ const file_evenkeel_v1_bank_proto_rawDesc = "" +
 	"\x06amount\x18\x05 \x01(\tR\x06amount\x12%\n" +
 	"\x04note\x18\x06 \x01(\v2\x11.evenkeel.v1.NoteR\x04note\x12\x10\n" +
 	"\x03all\x18\a \x01(\bR\x03all\x12\x10\n" +
-	"\x03fee\x18\b \x01(\tR\x03fee\"\x88\x01\n" +
+	"\x03fee\x18\b \x01(\tR\x03fee\"\xa4\x01\n" +
 	"\x11RefundFeeResponse\x12/\n" +
 	"\x06status\x18\x01 \x01(\x0e2\x17.evenkeel.v1.BankStatusR\x06status\x12\x18\n" +
 	"\amessage\x18\x02 \x01(\tR\amessage\x12\x10\n" +
 	"\x03day\x18\x03 \x01(\tR\x03day\x12\x16\n" +
-	"\x06amount\x18\x04 \x01(\tR\x06amount\"\x92\x01\n" +
+	"\x06amount\x18\x04 \x01(\tR\x06amount\x12\x1a\n" +
+	"\binterest\x18\x05 \x01(\tR\binterest\"\x92\x01\n" +
 	"\x11CancelLoanRequest\x12\x16\n" +
 	"\x06ledger\x18\x01 \x01(\rR\x06ledger\x12\x1a\n" +
 	"\bborrower\x18\x02 \x01(\tR\bborrower\x12\x12\n" +
@@ -10755,7 +12422,7 @@ const file_evenkeel_v1_bank_proto_rawDesc = "" +
 	"\x11UndoOrderResponse\x12/\n" +
 	"\x06status\x18\x01 \x01(\x0e2\x17.evenkeel.v1.BankStatusR\x06status\x12\x18\n" +
 	"\amessage\x18\x02 \x01(\tR\amessage\x12\x10\n" +
-	"\x03day\x18\x03 \x01(\tR\x03day\"\x89\x05\n" +
+	"\x03day\x18\x03 \x01(\tR\x03day\"\xed\x05\n" +
 	"\x11ImportLoanRequest\x12\x16\n" +
 	"\x06ledger\x18\x01 \x01(\rR\x06ledger\x12\x1a\n" +
 	"\bborrower\x18\x02 \x01(\tR\bborrower\x12\x12\n" +
@@ -10782,7 +12449,11 @@ const file_evenkeel_v1_bank_proto_rawDesc = "" +
 	"\x11arrears_since_day\x18\x13 \x01(\tR\x0farrearsSinceDay\x12\x12\n" +
 	"\x04fees\x18\x14 \x01(\tR\x04fees\x12\x17\n" +
 	"\adry_run\x18\x15 \x01(\bR\x06dryRun\x12\x1a\n" +
-	"\tas_of_day\x18\x16 \x01(\tR\aasOfDay\"\xe9\x01\n" +
+	"\tas_of_day\x18\x16 \x01(\tR\aasOfDay\x12\x18\n" +
+	"\aaccrued\x18\x17 \x01(\tR\aaccrued\x12)\n" +
+	"\x10accrued_fraction\x18\x18 \x01(\rR\x0faccruedFraction\x12\x1d\n" +
+	"\n" +
+	"sized_over\x18\x19 \x01(\rR\tsizedOver\"\xe9\x01\n" +
 	"\x12ImportLoanResponse\x12/\n" +
 	"\x06status\x18\x01 \x01(\x0e2\x17.evenkeel.v1.BankStatusR\x06status\x12\x18\n" +
 	"\amessage\x18\x02 \x01(\tR\amessage\x12\x14\n" +
@@ -10805,7 +12476,7 @@ const file_evenkeel_v1_bank_proto_rawDesc = "" +
 	"\aagainst\x18\x03 \x01(\rR\aagainst\x12\x10\n" +
 	"\x03key\x18\x04 \x01(\tR\x03key\x12\x1a\n" +
 	"\tas_of_day\x18\x05 \x01(\tR\aasOfDay\x12\x17\n" +
-	"\adry_run\x18\x06 \x01(\bR\x06dryRun\"\xaf\x02\n" +
+	"\adry_run\x18\x06 \x01(\bR\x06dryRun\"\xd5\x03\n" +
 	"\x14ImportDepositRequest\x12\x1a\n" +
 	"\bcustomer\x18\x01 \x01(\tR\bcustomer\x12\x18\n" +
 	"\adeposit\x18\x02 \x01(\rR\adeposit\x12\x18\n" +
@@ -10818,7 +12489,69 @@ const file_evenkeel_v1_bank_proto_rawDesc = "" +
 	"\x05renew\x18\t \x01(\tR\x05renew\x12\x18\n" +
 	"\aaccrued\x18\n" +
 	" \x01(\tR\aaccrued\x12\x1c\n" +
-	"\tprincipal\x18\v \x01(\tR\tprincipal\"\xa1\x01\n" +
+	"\tprincipal\x18\v \x01(\tR\tprincipal\x12)\n" +
+	"\x10accrued_fraction\x18\f \x01(\rR\x0faccruedFraction\x12\x16\n" +
+	"\x06posted\x18\r \x01(\tR\x06posted\x12\x18\n" +
+	"\arenewed\x18\x0e \x01(\tR\arenewed\x12\x12\n" +
+	"\x04name\x18\x0f \x01(\tR\x04name\x123\n" +
+	"\x06blocks\x18\x10 \x01(\v2\x1b.evenkeel.v1.ImportedBlocksR\x06blocks\"s\n" +
+	"\x0eImportedBlocks\x12\x14\n" +
+	"\x05sides\x18\x01 \x01(\tR\x05sides\x12\x16\n" +
+	"\x06amount\x18\x02 \x01(\tR\x06amount\x12\x16\n" +
+	"\x06reason\x18\x03 \x01(\tR\x06reason\x12\x1b\n" +
+	"\tuntil_day\x18\x04 \x01(\tR\buntilDay\"\xcf\x01\n" +
+	"\x15ImportAccountsRequest\x12\x16\n" +
+	"\x06ledger\x18\x01 \x01(\rR\x06ledger\x12=\n" +
+	"\baccounts\x18\x02 \x03(\v2!.evenkeel.v1.ImportAccountRequestR\baccounts\x12\x18\n" +
+	"\aagainst\x18\x03 \x01(\rR\aagainst\x12\x10\n" +
+	"\x03key\x18\x04 \x01(\tR\x03key\x12\x1a\n" +
+	"\tas_of_day\x18\x05 \x01(\tR\aasOfDay\x12\x17\n" +
+	"\adry_run\x18\x06 \x01(\bR\x06dryRun\"\xb6\x02\n" +
+	"\x14ImportAccountRequest\x12\x1a\n" +
+	"\bcustomer\x18\x01 \x01(\tR\bcustomer\x12\x18\n" +
+	"\abalance\x18\x02 \x01(\tR\abalance\x12\x12\n" +
+	"\x04name\x18\x03 \x01(\tR\x04name\x12\x14\n" +
+	"\x05limit\x18\x04 \x01(\tR\x05limit\x12\x18\n" +
+	"\aproduct\x18\x05 \x01(\rR\aproduct\x12\x18\n" +
+	"\aaccrued\x18\x06 \x01(\tR\aaccrued\x12)\n" +
+	"\x10accrued_fraction\x18\a \x01(\rR\x0faccruedFraction\x12*\n" +
+	"\x11arrears_since_day\x18\b \x01(\tR\x0farrearsSinceDay\x123\n" +
+	"\x06blocks\x18\t \x01(\v2\x1b.evenkeel.v1.ImportedBlocksR\x06blocks\"\xa1\x01\n" +
+	"\x16ImportAccountsResponse\x12/\n" +
+	"\x06status\x18\x01 \x01(\x0e2\x17.evenkeel.v1.BankStatusR\x06status\x12\x18\n" +
+	"\amessage\x18\x02 \x01(\tR\amessage\x12<\n" +
+	"\aresults\x18\x03 \x03(\v2\".evenkeel.v1.ImportAccountResponseR\aresults\"g\n" +
+	"\x15ImportAccountResponse\x12/\n" +
+	"\x06status\x18\x01 \x01(\x0e2\x17.evenkeel.v1.BankStatusR\x06status\x12\x1d\n" +
+	"\n" +
+	"account_id\x18\x02 \x01(\tR\taccountId\"\xcf\x01\n" +
+	"\x18ImportCreditLinesRequest\x12\x16\n" +
+	"\x06ledger\x18\x01 \x01(\rR\x06ledger\x12:\n" +
+	"\x05loans\x18\x02 \x03(\v2$.evenkeel.v1.ImportCreditLineRequestR\x05loans\x12\x18\n" +
+	"\aagainst\x18\x03 \x01(\rR\aagainst\x12\x10\n" +
+	"\x03key\x18\x04 \x01(\tR\x03key\x12\x1a\n" +
+	"\tas_of_day\x18\x05 \x01(\tR\aasOfDay\x12\x17\n" +
+	"\adry_run\x18\x06 \x01(\bR\x06dryRun\"\xe7\x02\n" +
+	"\x17ImportCreditLineRequest\x12\x1a\n" +
+	"\bborrower\x18\x01 \x01(\tR\bborrower\x12\x12\n" +
+	"\x04loan\x18\x02 \x01(\rR\x04loan\x12\x18\n" +
+	"\aproduct\x18\x03 \x01(\rR\aproduct\x12\x14\n" +
+	"\x05limit\x18\x04 \x01(\tR\x05limit\x12\x16\n" +
+	"\x06margin\x18\x05 \x01(\tR\x06margin\x12\x17\n" +
+	"\adue_day\x18\x06 \x01(\rR\x06dueDay\x12\x1c\n" +
+	"\tprincipal\x18\a \x01(\tR\tprincipal\x12\x18\n" +
+	"\aaccrued\x18\b \x01(\tR\aaccrued\x12)\n" +
+	"\x10accrued_fraction\x18\t \x01(\rR\x0faccruedFraction\x12\x18\n" +
+	"\aarrears\x18\n" +
+	" \x01(\tR\aarrears\x12*\n" +
+	"\x11arrears_since_day\x18\v \x01(\tR\x0farrearsSinceDay\x12\x12\n" +
+	"\x04fees\x18\f \x01(\tR\x04fees\"\xa7\x01\n" +
+	"\x19ImportCreditLinesResponse\x12/\n" +
+	"\x06status\x18\x01 \x01(\x0e2\x17.evenkeel.v1.BankStatusR\x06status\x12\x18\n" +
+	"\amessage\x18\x02 \x01(\tR\amessage\x12?\n" +
+	"\aresults\x18\x03 \x03(\v2%.evenkeel.v1.ImportCreditLineResponseR\aresults\"K\n" +
+	"\x18ImportCreditLineResponse\x12/\n" +
+	"\x06status\x18\x01 \x01(\x0e2\x17.evenkeel.v1.BankStatusR\x06status\"\xa1\x01\n" +
 	"\x16ImportDepositsResponse\x12/\n" +
 	"\x06status\x18\x01 \x01(\x0e2\x17.evenkeel.v1.BankStatusR\x06status\x12\x18\n" +
 	"\amessage\x18\x02 \x01(\tR\amessage\x12<\n" +
@@ -10857,12 +12590,13 @@ const file_evenkeel_v1_bank_proto_rawDesc = "" +
 	"\x03now\x18\x06 \x01(\tR\x03now\"?\n" +
 	"\x0fWorkDaysRequest\x12\x16\n" +
 	"\x06ledger\x18\x01 \x01(\rR\x06ledger\x12\x14\n" +
-	"\x05limit\x18\x02 \x01(\rR\x05limit\"\xae\x01\n" +
+	"\x05limit\x18\x02 \x01(\rR\x05limit\"\xe8\x01\n" +
 	"\x10WorkDaysResponse\x12/\n" +
 	"\x06status\x18\x01 \x01(\x0e2\x17.evenkeel.v1.BankStatusR\x06status\x12\x18\n" +
 	"\amessage\x18\x02 \x01(\tR\amessage\x12*\n" +
 	"\x04days\x18\x03 \x03(\v2\x16.evenkeel.v1.WorkedDayR\x04days\x12#\n" +
-	"\runworked_days\x18\x04 \x01(\rR\funworkedDays\"\xc2\x02\n" +
+	"\runworked_days\x18\x04 \x01(\rR\funworkedDays\x128\n" +
+	"\x18uncorrected_transfer_ids\x18\x05 \x03(\tR\x16uncorrectedTransferIds\"\xc2\x02\n" +
 	"\tWorkedDay\x12\x10\n" +
 	"\x03day\x18\x01 \x01(\tR\x03day\x12\x14\n" +
 	"\x05loans\x18\x02 \x01(\rR\x05loans\x12\x1a\n" +
@@ -10886,7 +12620,7 @@ const file_evenkeel_v1_bank_proto_rawDesc = "" +
 	"\amessage\x18\x02 \x01(\tR\amessage\x12@\n" +
 	"\finstitutions\x18\x03 \x03(\v2\x1c.evenkeel.v1.InstitutionInfoR\finstitutions\x12&\n" +
 	"\x0fnext_page_token\x18\x04 \x01(\tR\rnextPageToken\x12-\n" +
-	"\x12unreadable_ledgers\x18\x05 \x03(\rR\x11unreadableLedgers\"\x95\x02\n" +
+	"\x12unreadable_ledgers\x18\x05 \x03(\rR\x11unreadableLedgers\"\xc0\x02\n" +
 	"\x0fInstitutionInfo\x12\x16\n" +
 	"\x06ledger\x18\x01 \x01(\rR\x06ledger\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12#\n" +
@@ -10896,7 +12630,9 @@ const file_evenkeel_v1_bank_proto_rawDesc = "" +
 	"\tfirst_day\x18\x06 \x01(\tR\bfirstDay\x12\x19\n" +
 	"\bopen_day\x18\a \x01(\tR\aopenDay\x12!\n" +
 	"\foverdue_days\x18\b \x01(\rR\voverdueDays\x12#\n" +
-	"\runworked_days\x18\t \x01(\rR\funworkedDays\"/\n" +
+	"\runworked_days\x18\t \x01(\rR\funworkedDays\x12)\n" +
+	"\x10refused_bookings\x18\n" +
+	" \x01(\rR\x0frefusedBookings\"/\n" +
 	"\x15GetInstitutionRequest\x12\x16\n" +
 	"\x06ledger\x18\x01 \x01(\rR\x06ledger\"\x82\x02\n" +
 	"\x16GetInstitutionResponse\x12/\n" +
@@ -10909,7 +12645,7 @@ const file_evenkeel_v1_bank_proto_rawDesc = "" +
 	"\x04code\x18\x01 \x01(\rR\x04code\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x1d\n" +
 	"\n" +
-	"code_class\x18\x03 \x01(\tR\tcodeClass\"\xca\x03\n" +
+	"code_class\x18\x03 \x01(\tR\tcodeClass\"\xff\x03\n" +
 	"\fProductTerms\x12\x18\n" +
 	"\aproduct\x18\x01 \x01(\rR\aproduct\x12\x19\n" +
 	"\bfrom_day\x18\x02 \x01(\tR\afromDay\x12\x12\n" +
@@ -10926,7 +12662,8 @@ const file_evenkeel_v1_bank_proto_rawDesc = "" +
 	"\fpenalty_rate\x18\v \x01(\tR\vpenaltyRate\x12\x19\n" +
 	"\blate_fee\x18\f \x01(\tR\alateFee\x12\"\n" +
 	"\rlate_fee_days\x18\r \x01(\rR\vlateFeeDays\x12(\n" +
-	"\x10non_accrual_days\x18\x0e \x01(\rR\x0enonAccrualDays\"\x97\x02\n" +
+	"\x10non_accrual_days\x18\x0e \x01(\rR\x0enonAccrualDays\x123\n" +
+	"\x15unarranged_overdrafts\x18\x10 \x01(\bR\x14unarrangedOverdrafts\"\x97\x02\n" +
 	"\fDepositTerms\x12\x12\n" +
 	"\x04code\x18\x01 \x01(\rR\x04code\x12\x12\n" +
 	"\x04post\x18\x02 \x01(\tR\x04post\x12\x1a\n" +
@@ -11046,7 +12783,43 @@ const file_evenkeel_v1_bank_proto_rawDesc = "" +
 	"\x04kind\x18\x01 \x01(\tR\x04kind\x12\x12\n" +
 	"\x04code\x18\x02 \x01(\rR\x04code\x12\x12\n" +
 	"\x04name\x18\x03 \x01(\tR\x04name\x12\x16\n" +
-	"\x06amount\x18\x04 \x01(\tR\x06amount\",\n" +
+	"\x06amount\x18\x04 \x01(\tR\x06amount\"_\n" +
+	"\x14ListPositionsRequest\x12\x16\n" +
+	"\x06ledger\x18\x01 \x01(\rR\x06ledger\x12\x10\n" +
+	"\x03day\x18\x02 \x01(\tR\x03day\x12\x1d\n" +
+	"\n" +
+	"page_token\x18\x03 \x01(\tR\tpageToken\"\x85\x02\n" +
+	"\x15ListPositionsResponse\x12/\n" +
+	"\x06status\x18\x01 \x01(\x0e2\x17.evenkeel.v1.BankStatusR\x06status\x12\x18\n" +
+	"\amessage\x18\x02 \x01(\tR\amessage\x12\x10\n" +
+	"\x03day\x18\x03 \x01(\tR\x03day\x123\n" +
+	"\tpositions\x18\x04 \x03(\v2\x15.evenkeel.v1.PositionR\tpositions\x12&\n" +
+	"\x0fnext_page_token\x18\x05 \x01(\tR\rnextPageToken\x122\n" +
+	"\x06totals\x18\x06 \x03(\v2\x1a.evenkeel.v1.PositionTotalR\x06totals\"\xfb\x02\n" +
+	"\bPosition\x12\x12\n" +
+	"\x04kind\x18\x01 \x01(\tR\x04kind\x12\x1a\n" +
+	"\bcustomer\x18\x02 \x01(\tR\bcustomer\x12\x16\n" +
+	"\x06number\x18\x03 \x01(\rR\x06number\x12\x1d\n" +
+	"\n" +
+	"account_id\x18\x04 \x01(\tR\taccountId\x12\x12\n" +
+	"\x04name\x18\x05 \x01(\tR\x04name\x12\x18\n" +
+	"\aproduct\x18\x06 \x01(\rR\aproduct\x12\x18\n" +
+	"\abalance\x18\a \x01(\tR\abalance\x12!\n" +
+	"\finterest_due\x18\b \x01(\tR\vinterestDue\x12\x12\n" +
+	"\x04fees\x18\t \x01(\tR\x04fees\x12\x18\n" +
+	"\aaccrued\x18\n" +
+	" \x01(\tR\aaccrued\x12\x14\n" +
+	"\x05limit\x18\v \x01(\tR\x05limit\x12\x12\n" +
+	"\x04rate\x18\f \x01(\tR\x04rate\x12!\n" +
+	"\fmaturity_day\x18\r \x01(\tR\vmaturityDay\x12\"\n" +
+	"\rdays_past_due\x18\x0e \x01(\rR\vdaysPastDue\"\x80\x01\n" +
+	"\rPositionTotal\x12\x12\n" +
+	"\x04code\x18\x01 \x01(\rR\x04code\x12\x16\n" +
+	"\x06listed\x18\x02 \x01(\tR\x06listed\x12\x1e\n" +
+	"\n" +
+	"adjustment\x18\x03 \x01(\tR\n" +
+	"adjustment\x12#\n" +
+	"\rbalance_sheet\x18\x04 \x01(\tR\fbalanceSheet\",\n" +
 	"\x12GetLoanBookRequest\x12\x16\n" +
 	"\x06ledger\x18\x01 \x01(\rR\x06ledger\"\xe3\x01\n" +
 	"\x13GetLoanBookResponse\x12/\n" +
@@ -11148,13 +12921,17 @@ const file_evenkeel_v1_bank_proto_rawDesc = "" +
 	"\x17REPORT_KIND_UNSPECIFIED\x10\x00\x12\x1d\n" +
 	"\x19REPORT_KIND_BALANCE_SHEET\x10\x01\x12\x1f\n" +
 	"\x1bREPORT_KIND_PROFIT_AND_LOSS\x10\x02\x12\x17\n" +
-	"\x13REPORT_KIND_JOURNAL\x10\x032\xd1\x19\n" +
+	"\x13REPORT_KIND_JOURNAL\x10\x032\xf3\x1d\n" +
 	"\x04Bank\x12P\n" +
 	"\vOpenAccount\x12\x1f.evenkeel.v1.OpenAccountRequest\x1a .evenkeel.v1.OpenAccountResponse\x12S\n" +
 	"\fCloseAccount\x12 .evenkeel.v1.CloseAccountRequest\x1a!.evenkeel.v1.CloseAccountResponse\x12P\n" +
 	"\vGetCustomer\x12\x1f.evenkeel.v1.GetCustomerRequest\x1a .evenkeel.v1.GetCustomerResponse\x12S\n" +
 	"\fGetStatement\x12 .evenkeel.v1.GetStatementRequest\x1a!.evenkeel.v1.GetStatementResponse\x12S\n" +
-	"\fSetOverdraft\x12 .evenkeel.v1.SetOverdraftRequest\x1a!.evenkeel.v1.SetOverdraftResponse\x12P\n" +
+	"\fSetOverdraft\x12 .evenkeel.v1.SetOverdraftRequest\x1a!.evenkeel.v1.SetOverdraftResponse\x12Y\n" +
+	"\x11WriteOffOverdraft\x12%.evenkeel.v1.WriteOffOverdraftRequest\x1a\x1d.evenkeel.v1.WriteOffResponse\x12_\n" +
+	"\x10RecoverOverdraft\x12$.evenkeel.v1.RecoverOverdraftRequest\x1a%.evenkeel.v1.RecoverOverdraftResponse\x12M\n" +
+	"\n" +
+	"CreditAsOf\x12\x1e.evenkeel.v1.CreditAsOfRequest\x1a\x1f.evenkeel.v1.CreditAsOfResponse\x12P\n" +
 	"\vOpenDeposit\x12\x1f.evenkeel.v1.OpenDepositRequest\x1a .evenkeel.v1.OpenDepositResponse\x12M\n" +
 	"\n" +
 	"GetDeposit\x12\x1e.evenkeel.v1.GetDepositRequest\x1a\x1f.evenkeel.v1.GetDepositResponse\x12S\n" +
@@ -11182,7 +12959,9 @@ const file_evenkeel_v1_bank_proto_rawDesc = "" +
 	"\n" +
 	"ImportLoan\x12\x1e.evenkeel.v1.ImportLoanRequest\x1a\x1f.evenkeel.v1.ImportLoanResponse\x12P\n" +
 	"\vImportLoans\x12\x1f.evenkeel.v1.ImportLoansRequest\x1a .evenkeel.v1.ImportLoansResponse\x12Y\n" +
-	"\x0eImportDeposits\x12\".evenkeel.v1.ImportDepositsRequest\x1a#.evenkeel.v1.ImportDepositsResponse\x12\\\n" +
+	"\x0eImportDeposits\x12\".evenkeel.v1.ImportDepositsRequest\x1a#.evenkeel.v1.ImportDepositsResponse\x12Y\n" +
+	"\x0eImportAccounts\x12\".evenkeel.v1.ImportAccountsRequest\x1a#.evenkeel.v1.ImportAccountsResponse\x12b\n" +
+	"\x11ImportCreditLines\x12%.evenkeel.v1.ImportCreditLinesRequest\x1a&.evenkeel.v1.ImportCreditLinesResponse\x12\\\n" +
 	"\x0fOpenInstitution\x12#.evenkeel.v1.OpenInstitutionRequest\x1a$.evenkeel.v1.OpenInstitutionResponse\x12_\n" +
 	"\x10ListInstitutions\x12$.evenkeel.v1.ListInstitutionsRequest\x1a%.evenkeel.v1.ListInstitutionsResponse\x12Y\n" +
 	"\x0eGetInstitution\x12\".evenkeel.v1.GetInstitutionRequest\x1a#.evenkeel.v1.GetInstitutionResponse\x12A\n" +
@@ -11192,7 +12971,8 @@ const file_evenkeel_v1_bank_proto_rawDesc = "" +
 	"\bWorkDays\x12\x1c.evenkeel.v1.WorkDaysRequest\x1a\x1d.evenkeel.v1.WorkDaysResponse\x12J\n" +
 	"\tCloseYear\x12\x1d.evenkeel.v1.CloseYearRequest\x1a\x1e.evenkeel.v1.CloseYearResponse\x12J\n" +
 	"\tGetReport\x12\x1d.evenkeel.v1.GetReportRequest\x1a\x1e.evenkeel.v1.GetReportResponse\x12P\n" +
-	"\vGetLoanBook\x12\x1f.evenkeel.v1.GetLoanBookRequest\x1a .evenkeel.v1.GetLoanBookResponse\x12J\n" +
+	"\vGetLoanBook\x12\x1f.evenkeel.v1.GetLoanBookRequest\x1a .evenkeel.v1.GetLoanBookResponse\x12V\n" +
+	"\rListPositions\x12!.evenkeel.v1.ListPositionsRequest\x1a\".evenkeel.v1.ListPositionsResponse\x12J\n" +
 	"\tClaimName\x12\x1d.evenkeel.v1.ClaimNameRequest\x1a\x1e.evenkeel.v1.ClaimNameResponse\x12S\n" +
 	"\fResolveNames\x12 .evenkeel.v1.ResolveNamesRequest\x1a!.evenkeel.v1.ResolveNamesResponseB2\n" +
 	"\vevenkeel.v1B\tBankProtoP\x01Z\x16evenkeel/v1;evenkeelv1b\x06proto3"
@@ -11210,7 +12990,7 @@ func file_evenkeel_v1_bank_proto_rawDescGZIP() []byte {
 }
 
 var file_evenkeel_v1_bank_proto_enumTypes = make([]protoimpl.EnumInfo, 3)
-var file_evenkeel_v1_bank_proto_msgTypes = make([]protoimpl.MessageInfo, 118)
+var file_evenkeel_v1_bank_proto_msgTypes = make([]protoimpl.MessageInfo, 136)
 var file_evenkeel_v1_bank_proto_goTypes = []any{
 	(BankStatus)(0),                     // 0: evenkeel.v1.BankStatus
 	(CorrectionKind)(0),                 // 1: evenkeel.v1.CorrectionKind
@@ -11223,324 +13003,372 @@ var file_evenkeel_v1_bank_proto_goTypes = []any{
 	(*GetCustomerResponse)(nil),         // 8: evenkeel.v1.GetCustomerResponse
 	(*SetOverdraftRequest)(nil),         // 9: evenkeel.v1.SetOverdraftRequest
 	(*SetOverdraftResponse)(nil),        // 10: evenkeel.v1.SetOverdraftResponse
-	(*GetStatementRequest)(nil),         // 11: evenkeel.v1.GetStatementRequest
-	(*GetStatementResponse)(nil),        // 12: evenkeel.v1.GetStatementResponse
-	(*StatementLine)(nil),               // 13: evenkeel.v1.StatementLine
-	(*OpenDepositRequest)(nil),          // 14: evenkeel.v1.OpenDepositRequest
-	(*OpenDepositResponse)(nil),         // 15: evenkeel.v1.OpenDepositResponse
-	(*DepositInfo)(nil),                 // 16: evenkeel.v1.DepositInfo
-	(*DepositClosing)(nil),              // 17: evenkeel.v1.DepositClosing
-	(*DepositEnding)(nil),               // 18: evenkeel.v1.DepositEnding
-	(*GetDepositRequest)(nil),           // 19: evenkeel.v1.GetDepositRequest
-	(*GetDepositResponse)(nil),          // 20: evenkeel.v1.GetDepositResponse
-	(*InterestPosting)(nil),             // 21: evenkeel.v1.InterestPosting
-	(*CloseDepositRequest)(nil),         // 22: evenkeel.v1.CloseDepositRequest
-	(*CloseDepositResponse)(nil),        // 23: evenkeel.v1.CloseDepositResponse
-	(*PreviewCloseDepositRequest)(nil),  // 24: evenkeel.v1.PreviewCloseDepositRequest
-	(*PreviewCloseDepositResponse)(nil), // 25: evenkeel.v1.PreviewCloseDepositResponse
-	(*OpenLoanRequest)(nil),             // 26: evenkeel.v1.OpenLoanRequest
-	(*ScheduleTerms)(nil),               // 27: evenkeel.v1.ScheduleTerms
-	(*OpenLoanResponse)(nil),            // 28: evenkeel.v1.OpenLoanResponse
-	(*LoanAccounts)(nil),                // 29: evenkeel.v1.LoanAccounts
-	(*GetLoanRequest)(nil),              // 30: evenkeel.v1.GetLoanRequest
-	(*GetLoanResponse)(nil),             // 31: evenkeel.v1.GetLoanResponse
-	(*LoanInfo)(nil),                    // 32: evenkeel.v1.LoanInfo
-	(*LoanSchedule)(nil),                // 33: evenkeel.v1.LoanSchedule
-	(*LoanFee)(nil),                     // 34: evenkeel.v1.LoanFee
-	(*LoanChange)(nil),                  // 35: evenkeel.v1.LoanChange
-	(*NewLoanTerms)(nil),                // 36: evenkeel.v1.NewLoanTerms
-	(*Instalment)(nil),                  // 37: evenkeel.v1.Instalment
-	(*LoanPayment)(nil),                 // 38: evenkeel.v1.LoanPayment
-	(*ListLoansRequest)(nil),            // 39: evenkeel.v1.ListLoansRequest
-	(*ListLoansResponse)(nil),           // 40: evenkeel.v1.ListLoansResponse
-	(*PreviewScheduleRequest)(nil),      // 41: evenkeel.v1.PreviewScheduleRequest
-	(*PreviewScheduleResponse)(nil),     // 42: evenkeel.v1.PreviewScheduleResponse
-	(*SetLimitRequest)(nil),             // 43: evenkeel.v1.SetLimitRequest
-	(*SetLimitResponse)(nil),            // 44: evenkeel.v1.SetLimitResponse
-	(*DrawRequest)(nil),                 // 45: evenkeel.v1.DrawRequest
-	(*DrawResponse)(nil),                // 46: evenkeel.v1.DrawResponse
-	(*RepayRequest)(nil),                // 47: evenkeel.v1.RepayRequest
-	(*RepayResponse)(nil),               // 48: evenkeel.v1.RepayResponse
-	(*ReverseRepaymentRequest)(nil),     // 49: evenkeel.v1.ReverseRepaymentRequest
-	(*ReverseRepaymentResponse)(nil),    // 50: evenkeel.v1.ReverseRepaymentResponse
-	(*ChargeFeeRequest)(nil),            // 51: evenkeel.v1.ChargeFeeRequest
-	(*ChargeFeeResponse)(nil),           // 52: evenkeel.v1.ChargeFeeResponse
-	(*CorrectRequest)(nil),              // 53: evenkeel.v1.CorrectRequest
-	(*CorrectResponse)(nil),             // 54: evenkeel.v1.CorrectResponse
-	(*WriteOffRequest)(nil),             // 55: evenkeel.v1.WriteOffRequest
-	(*WriteOffResponse)(nil),            // 56: evenkeel.v1.WriteOffResponse
-	(*ChangeLoanRequest)(nil),           // 57: evenkeel.v1.ChangeLoanRequest
-	(*ChangeLoanResponse)(nil),          // 58: evenkeel.v1.ChangeLoanResponse
-	(*PreviewChangeRequest)(nil),        // 59: evenkeel.v1.PreviewChangeRequest
-	(*PreviewChangeResponse)(nil),       // 60: evenkeel.v1.PreviewChangeResponse
-	(*WaiveRequest)(nil),                // 61: evenkeel.v1.WaiveRequest
-	(*WaiveResponse)(nil),               // 62: evenkeel.v1.WaiveResponse
-	(*RefundFeeRequest)(nil),            // 63: evenkeel.v1.RefundFeeRequest
-	(*RefundFeeResponse)(nil),           // 64: evenkeel.v1.RefundFeeResponse
-	(*CancelLoanRequest)(nil),           // 65: evenkeel.v1.CancelLoanRequest
-	(*CancelLoanResponse)(nil),          // 66: evenkeel.v1.CancelLoanResponse
-	(*UndoOrderRequest)(nil),            // 67: evenkeel.v1.UndoOrderRequest
-	(*UndoOrderResponse)(nil),           // 68: evenkeel.v1.UndoOrderResponse
-	(*ImportLoanRequest)(nil),           // 69: evenkeel.v1.ImportLoanRequest
-	(*ImportLoanResponse)(nil),          // 70: evenkeel.v1.ImportLoanResponse
-	(*ImportLoansRequest)(nil),          // 71: evenkeel.v1.ImportLoansRequest
-	(*ImportLoansResponse)(nil),         // 72: evenkeel.v1.ImportLoansResponse
-	(*ImportDepositsRequest)(nil),       // 73: evenkeel.v1.ImportDepositsRequest
-	(*ImportDepositRequest)(nil),        // 74: evenkeel.v1.ImportDepositRequest
-	(*ImportDepositsResponse)(nil),      // 75: evenkeel.v1.ImportDepositsResponse
-	(*ImportDepositResponse)(nil),       // 76: evenkeel.v1.ImportDepositResponse
-	(*OpenInstitutionRequest)(nil),      // 77: evenkeel.v1.OpenInstitutionRequest
-	(*OpenInstitutionResponse)(nil),     // 78: evenkeel.v1.OpenInstitutionResponse
-	(*FieldChange)(nil),                 // 79: evenkeel.v1.FieldChange
-	(*WorkDaysRequest)(nil),             // 80: evenkeel.v1.WorkDaysRequest
-	(*WorkDaysResponse)(nil),            // 81: evenkeel.v1.WorkDaysResponse
-	(*WorkedDay)(nil),                   // 82: evenkeel.v1.WorkedDay
-	(*ListInstitutionsRequest)(nil),     // 83: evenkeel.v1.ListInstitutionsRequest
-	(*ListInstitutionsResponse)(nil),    // 84: evenkeel.v1.ListInstitutionsResponse
-	(*InstitutionInfo)(nil),             // 85: evenkeel.v1.InstitutionInfo
-	(*GetInstitutionRequest)(nil),       // 86: evenkeel.v1.GetInstitutionRequest
-	(*GetInstitutionResponse)(nil),      // 87: evenkeel.v1.GetInstitutionResponse
-	(*ChartCode)(nil),                   // 88: evenkeel.v1.ChartCode
-	(*ProductTerms)(nil),                // 89: evenkeel.v1.ProductTerms
-	(*DepositTerms)(nil),                // 90: evenkeel.v1.DepositTerms
-	(*DepositPenalty)(nil),              // 91: evenkeel.v1.DepositPenalty
-	(*RateTier)(nil),                    // 92: evenkeel.v1.RateTier
-	(*GetDayRequest)(nil),               // 93: evenkeel.v1.GetDayRequest
-	(*GetDayResponse)(nil),              // 94: evenkeel.v1.GetDayResponse
-	(*BusinessDay)(nil),                 // 95: evenkeel.v1.BusinessDay
-	(*DayCut)(nil),                      // 96: evenkeel.v1.DayCut
-	(*DayBalance)(nil),                  // 97: evenkeel.v1.DayBalance
-	(*ListDaysRequest)(nil),             // 98: evenkeel.v1.ListDaysRequest
-	(*ListDaysResponse)(nil),            // 99: evenkeel.v1.ListDaysResponse
-	(*CloseDayRequest)(nil),             // 100: evenkeel.v1.CloseDayRequest
-	(*CloseDayResponse)(nil),            // 101: evenkeel.v1.CloseDayResponse
-	(*CloseYearRequest)(nil),            // 102: evenkeel.v1.CloseYearRequest
-	(*CloseYearResponse)(nil),           // 103: evenkeel.v1.CloseYearResponse
-	(*GetReportRequest)(nil),            // 104: evenkeel.v1.GetReportRequest
-	(*GetReportResponse)(nil),           // 105: evenkeel.v1.GetReportResponse
-	(*Journal)(nil),                     // 106: evenkeel.v1.Journal
-	(*JournalLine)(nil),                 // 107: evenkeel.v1.JournalLine
-	(*BalanceSheet)(nil),                // 108: evenkeel.v1.BalanceSheet
-	(*ProfitAndLoss)(nil),               // 109: evenkeel.v1.ProfitAndLoss
-	(*ReportSection)(nil),               // 110: evenkeel.v1.ReportSection
-	(*ReportLine)(nil),                  // 111: evenkeel.v1.ReportLine
-	(*GetLoanBookRequest)(nil),          // 112: evenkeel.v1.GetLoanBookRequest
-	(*GetLoanBookResponse)(nil),         // 113: evenkeel.v1.GetLoanBookResponse
-	(*LoanBand)(nil),                    // 114: evenkeel.v1.LoanBand
-	(*ClaimNameRequest)(nil),            // 115: evenkeel.v1.ClaimNameRequest
-	(*ClaimNameResponse)(nil),           // 116: evenkeel.v1.ClaimNameResponse
-	(*ResolveNamesRequest)(nil),         // 117: evenkeel.v1.ResolveNamesRequest
-	(*ResolveNamesResponse)(nil),        // 118: evenkeel.v1.ResolveNamesResponse
-	(*NamedAccount)(nil),                // 119: evenkeel.v1.NamedAccount
-	(*AccountNames)(nil),                // 120: evenkeel.v1.AccountNames
-	(*Note)(nil),                        // 121: evenkeel.v1.Note
+	(*WriteOffOverdraftRequest)(nil),    // 11: evenkeel.v1.WriteOffOverdraftRequest
+	(*RecoverOverdraftRequest)(nil),     // 12: evenkeel.v1.RecoverOverdraftRequest
+	(*RecoverOverdraftResponse)(nil),    // 13: evenkeel.v1.RecoverOverdraftResponse
+	(*CreditAsOfRequest)(nil),           // 14: evenkeel.v1.CreditAsOfRequest
+	(*CreditAsOfResponse)(nil),          // 15: evenkeel.v1.CreditAsOfResponse
+	(*GetStatementRequest)(nil),         // 16: evenkeel.v1.GetStatementRequest
+	(*GetStatementResponse)(nil),        // 17: evenkeel.v1.GetStatementResponse
+	(*StatementLine)(nil),               // 18: evenkeel.v1.StatementLine
+	(*OpenDepositRequest)(nil),          // 19: evenkeel.v1.OpenDepositRequest
+	(*OpenDepositResponse)(nil),         // 20: evenkeel.v1.OpenDepositResponse
+	(*DepositInfo)(nil),                 // 21: evenkeel.v1.DepositInfo
+	(*DepositClosing)(nil),              // 22: evenkeel.v1.DepositClosing
+	(*DepositEnding)(nil),               // 23: evenkeel.v1.DepositEnding
+	(*GetDepositRequest)(nil),           // 24: evenkeel.v1.GetDepositRequest
+	(*GetDepositResponse)(nil),          // 25: evenkeel.v1.GetDepositResponse
+	(*InterestPosting)(nil),             // 26: evenkeel.v1.InterestPosting
+	(*CloseDepositRequest)(nil),         // 27: evenkeel.v1.CloseDepositRequest
+	(*CloseDepositResponse)(nil),        // 28: evenkeel.v1.CloseDepositResponse
+	(*PreviewCloseDepositRequest)(nil),  // 29: evenkeel.v1.PreviewCloseDepositRequest
+	(*PreviewCloseDepositResponse)(nil), // 30: evenkeel.v1.PreviewCloseDepositResponse
+	(*OpenLoanRequest)(nil),             // 31: evenkeel.v1.OpenLoanRequest
+	(*ScheduleTerms)(nil),               // 32: evenkeel.v1.ScheduleTerms
+	(*OpenLoanResponse)(nil),            // 33: evenkeel.v1.OpenLoanResponse
+	(*LoanAccounts)(nil),                // 34: evenkeel.v1.LoanAccounts
+	(*GetLoanRequest)(nil),              // 35: evenkeel.v1.GetLoanRequest
+	(*GetLoanResponse)(nil),             // 36: evenkeel.v1.GetLoanResponse
+	(*LoanInfo)(nil),                    // 37: evenkeel.v1.LoanInfo
+	(*LoanSchedule)(nil),                // 38: evenkeel.v1.LoanSchedule
+	(*LoanFee)(nil),                     // 39: evenkeel.v1.LoanFee
+	(*LoanChange)(nil),                  // 40: evenkeel.v1.LoanChange
+	(*NewLoanTerms)(nil),                // 41: evenkeel.v1.NewLoanTerms
+	(*Instalment)(nil),                  // 42: evenkeel.v1.Instalment
+	(*LoanPayment)(nil),                 // 43: evenkeel.v1.LoanPayment
+	(*ListLoansRequest)(nil),            // 44: evenkeel.v1.ListLoansRequest
+	(*ListLoansResponse)(nil),           // 45: evenkeel.v1.ListLoansResponse
+	(*PreviewScheduleRequest)(nil),      // 46: evenkeel.v1.PreviewScheduleRequest
+	(*PreviewScheduleResponse)(nil),     // 47: evenkeel.v1.PreviewScheduleResponse
+	(*SetLimitRequest)(nil),             // 48: evenkeel.v1.SetLimitRequest
+	(*SetLimitResponse)(nil),            // 49: evenkeel.v1.SetLimitResponse
+	(*DrawRequest)(nil),                 // 50: evenkeel.v1.DrawRequest
+	(*DrawResponse)(nil),                // 51: evenkeel.v1.DrawResponse
+	(*RepayRequest)(nil),                // 52: evenkeel.v1.RepayRequest
+	(*RepayResponse)(nil),               // 53: evenkeel.v1.RepayResponse
+	(*ReverseRepaymentRequest)(nil),     // 54: evenkeel.v1.ReverseRepaymentRequest
+	(*ReverseRepaymentResponse)(nil),    // 55: evenkeel.v1.ReverseRepaymentResponse
+	(*ChargeFeeRequest)(nil),            // 56: evenkeel.v1.ChargeFeeRequest
+	(*ChargeFeeResponse)(nil),           // 57: evenkeel.v1.ChargeFeeResponse
+	(*CorrectRequest)(nil),              // 58: evenkeel.v1.CorrectRequest
+	(*CorrectResponse)(nil),             // 59: evenkeel.v1.CorrectResponse
+	(*WriteOffRequest)(nil),             // 60: evenkeel.v1.WriteOffRequest
+	(*WriteOffResponse)(nil),            // 61: evenkeel.v1.WriteOffResponse
+	(*ChangeLoanRequest)(nil),           // 62: evenkeel.v1.ChangeLoanRequest
+	(*ChangeLoanResponse)(nil),          // 63: evenkeel.v1.ChangeLoanResponse
+	(*PreviewChangeRequest)(nil),        // 64: evenkeel.v1.PreviewChangeRequest
+	(*PreviewChangeResponse)(nil),       // 65: evenkeel.v1.PreviewChangeResponse
+	(*WaiveRequest)(nil),                // 66: evenkeel.v1.WaiveRequest
+	(*WaiveResponse)(nil),               // 67: evenkeel.v1.WaiveResponse
+	(*RefundFeeRequest)(nil),            // 68: evenkeel.v1.RefundFeeRequest
+	(*RefundFeeResponse)(nil),           // 69: evenkeel.v1.RefundFeeResponse
+	(*CancelLoanRequest)(nil),           // 70: evenkeel.v1.CancelLoanRequest
+	(*CancelLoanResponse)(nil),          // 71: evenkeel.v1.CancelLoanResponse
+	(*UndoOrderRequest)(nil),            // 72: evenkeel.v1.UndoOrderRequest
+	(*UndoOrderResponse)(nil),           // 73: evenkeel.v1.UndoOrderResponse
+	(*ImportLoanRequest)(nil),           // 74: evenkeel.v1.ImportLoanRequest
+	(*ImportLoanResponse)(nil),          // 75: evenkeel.v1.ImportLoanResponse
+	(*ImportLoansRequest)(nil),          // 76: evenkeel.v1.ImportLoansRequest
+	(*ImportLoansResponse)(nil),         // 77: evenkeel.v1.ImportLoansResponse
+	(*ImportDepositsRequest)(nil),       // 78: evenkeel.v1.ImportDepositsRequest
+	(*ImportDepositRequest)(nil),        // 79: evenkeel.v1.ImportDepositRequest
+	(*ImportedBlocks)(nil),              // 80: evenkeel.v1.ImportedBlocks
+	(*ImportAccountsRequest)(nil),       // 81: evenkeel.v1.ImportAccountsRequest
+	(*ImportAccountRequest)(nil),        // 82: evenkeel.v1.ImportAccountRequest
+	(*ImportAccountsResponse)(nil),      // 83: evenkeel.v1.ImportAccountsResponse
+	(*ImportAccountResponse)(nil),       // 84: evenkeel.v1.ImportAccountResponse
+	(*ImportCreditLinesRequest)(nil),    // 85: evenkeel.v1.ImportCreditLinesRequest
+	(*ImportCreditLineRequest)(nil),     // 86: evenkeel.v1.ImportCreditLineRequest
+	(*ImportCreditLinesResponse)(nil),   // 87: evenkeel.v1.ImportCreditLinesResponse
+	(*ImportCreditLineResponse)(nil),    // 88: evenkeel.v1.ImportCreditLineResponse
+	(*ImportDepositsResponse)(nil),      // 89: evenkeel.v1.ImportDepositsResponse
+	(*ImportDepositResponse)(nil),       // 90: evenkeel.v1.ImportDepositResponse
+	(*OpenInstitutionRequest)(nil),      // 91: evenkeel.v1.OpenInstitutionRequest
+	(*OpenInstitutionResponse)(nil),     // 92: evenkeel.v1.OpenInstitutionResponse
+	(*FieldChange)(nil),                 // 93: evenkeel.v1.FieldChange
+	(*WorkDaysRequest)(nil),             // 94: evenkeel.v1.WorkDaysRequest
+	(*WorkDaysResponse)(nil),            // 95: evenkeel.v1.WorkDaysResponse
+	(*WorkedDay)(nil),                   // 96: evenkeel.v1.WorkedDay
+	(*ListInstitutionsRequest)(nil),     // 97: evenkeel.v1.ListInstitutionsRequest
+	(*ListInstitutionsResponse)(nil),    // 98: evenkeel.v1.ListInstitutionsResponse
+	(*InstitutionInfo)(nil),             // 99: evenkeel.v1.InstitutionInfo
+	(*GetInstitutionRequest)(nil),       // 100: evenkeel.v1.GetInstitutionRequest
+	(*GetInstitutionResponse)(nil),      // 101: evenkeel.v1.GetInstitutionResponse
+	(*ChartCode)(nil),                   // 102: evenkeel.v1.ChartCode
+	(*ProductTerms)(nil),                // 103: evenkeel.v1.ProductTerms
+	(*DepositTerms)(nil),                // 104: evenkeel.v1.DepositTerms
+	(*DepositPenalty)(nil),              // 105: evenkeel.v1.DepositPenalty
+	(*RateTier)(nil),                    // 106: evenkeel.v1.RateTier
+	(*GetDayRequest)(nil),               // 107: evenkeel.v1.GetDayRequest
+	(*GetDayResponse)(nil),              // 108: evenkeel.v1.GetDayResponse
+	(*BusinessDay)(nil),                 // 109: evenkeel.v1.BusinessDay
+	(*DayCut)(nil),                      // 110: evenkeel.v1.DayCut
+	(*DayBalance)(nil),                  // 111: evenkeel.v1.DayBalance
+	(*ListDaysRequest)(nil),             // 112: evenkeel.v1.ListDaysRequest
+	(*ListDaysResponse)(nil),            // 113: evenkeel.v1.ListDaysResponse
+	(*CloseDayRequest)(nil),             // 114: evenkeel.v1.CloseDayRequest
+	(*CloseDayResponse)(nil),            // 115: evenkeel.v1.CloseDayResponse
+	(*CloseYearRequest)(nil),            // 116: evenkeel.v1.CloseYearRequest
+	(*CloseYearResponse)(nil),           // 117: evenkeel.v1.CloseYearResponse
+	(*GetReportRequest)(nil),            // 118: evenkeel.v1.GetReportRequest
+	(*GetReportResponse)(nil),           // 119: evenkeel.v1.GetReportResponse
+	(*Journal)(nil),                     // 120: evenkeel.v1.Journal
+	(*JournalLine)(nil),                 // 121: evenkeel.v1.JournalLine
+	(*BalanceSheet)(nil),                // 122: evenkeel.v1.BalanceSheet
+	(*ProfitAndLoss)(nil),               // 123: evenkeel.v1.ProfitAndLoss
+	(*ReportSection)(nil),               // 124: evenkeel.v1.ReportSection
+	(*ReportLine)(nil),                  // 125: evenkeel.v1.ReportLine
+	(*ListPositionsRequest)(nil),        // 126: evenkeel.v1.ListPositionsRequest
+	(*ListPositionsResponse)(nil),       // 127: evenkeel.v1.ListPositionsResponse
+	(*Position)(nil),                    // 128: evenkeel.v1.Position
+	(*PositionTotal)(nil),               // 129: evenkeel.v1.PositionTotal
+	(*GetLoanBookRequest)(nil),          // 130: evenkeel.v1.GetLoanBookRequest
+	(*GetLoanBookResponse)(nil),         // 131: evenkeel.v1.GetLoanBookResponse
+	(*LoanBand)(nil),                    // 132: evenkeel.v1.LoanBand
+	(*ClaimNameRequest)(nil),            // 133: evenkeel.v1.ClaimNameRequest
+	(*ClaimNameResponse)(nil),           // 134: evenkeel.v1.ClaimNameResponse
+	(*ResolveNamesRequest)(nil),         // 135: evenkeel.v1.ResolveNamesRequest
+	(*ResolveNamesResponse)(nil),        // 136: evenkeel.v1.ResolveNamesResponse
+	(*NamedAccount)(nil),                // 137: evenkeel.v1.NamedAccount
+	(*AccountNames)(nil),                // 138: evenkeel.v1.AccountNames
+	(*Note)(nil),                        // 139: evenkeel.v1.Note
 }
 var file_evenkeel_v1_bank_proto_depIdxs = []int32{
 	0,   // 0: evenkeel.v1.OpenAccountResponse.status:type_name -> evenkeel.v1.BankStatus
 	0,   // 1: evenkeel.v1.CloseAccountResponse.status:type_name -> evenkeel.v1.BankStatus
 	0,   // 2: evenkeel.v1.GetCustomerResponse.status:type_name -> evenkeel.v1.BankStatus
-	16,  // 3: evenkeel.v1.GetCustomerResponse.deposits:type_name -> evenkeel.v1.DepositInfo
+	21,  // 3: evenkeel.v1.GetCustomerResponse.deposits:type_name -> evenkeel.v1.DepositInfo
 	0,   // 4: evenkeel.v1.SetOverdraftResponse.status:type_name -> evenkeel.v1.BankStatus
-	0,   // 5: evenkeel.v1.GetStatementResponse.status:type_name -> evenkeel.v1.BankStatus
-	13,  // 6: evenkeel.v1.GetStatementResponse.lines:type_name -> evenkeel.v1.StatementLine
-	0,   // 7: evenkeel.v1.OpenDepositResponse.status:type_name -> evenkeel.v1.BankStatus
-	16,  // 8: evenkeel.v1.OpenDepositResponse.deposit:type_name -> evenkeel.v1.DepositInfo
-	18,  // 9: evenkeel.v1.DepositInfo.ending:type_name -> evenkeel.v1.DepositEnding
-	17,  // 10: evenkeel.v1.DepositInfo.closing:type_name -> evenkeel.v1.DepositClosing
-	0,   // 11: evenkeel.v1.GetDepositResponse.status:type_name -> evenkeel.v1.BankStatus
-	16,  // 12: evenkeel.v1.GetDepositResponse.deposit:type_name -> evenkeel.v1.DepositInfo
-	21,  // 13: evenkeel.v1.GetDepositResponse.postings:type_name -> evenkeel.v1.InterestPosting
-	0,   // 14: evenkeel.v1.CloseDepositResponse.status:type_name -> evenkeel.v1.BankStatus
-	18,  // 15: evenkeel.v1.CloseDepositResponse.ending:type_name -> evenkeel.v1.DepositEnding
-	0,   // 16: evenkeel.v1.PreviewCloseDepositResponse.status:type_name -> evenkeel.v1.BankStatus
-	17,  // 17: evenkeel.v1.PreviewCloseDepositResponse.closing:type_name -> evenkeel.v1.DepositClosing
-	27,  // 18: evenkeel.v1.OpenLoanRequest.schedule:type_name -> evenkeel.v1.ScheduleTerms
-	0,   // 19: evenkeel.v1.OpenLoanResponse.status:type_name -> evenkeel.v1.BankStatus
-	29,  // 20: evenkeel.v1.OpenLoanResponse.accounts:type_name -> evenkeel.v1.LoanAccounts
-	0,   // 21: evenkeel.v1.GetLoanResponse.status:type_name -> evenkeel.v1.BankStatus
-	32,  // 22: evenkeel.v1.GetLoanResponse.loan:type_name -> evenkeel.v1.LoanInfo
-	33,  // 23: evenkeel.v1.GetLoanResponse.schedule:type_name -> evenkeel.v1.LoanSchedule
-	89,  // 24: evenkeel.v1.LoanInfo.terms:type_name -> evenkeel.v1.ProductTerms
-	29,  // 25: evenkeel.v1.LoanInfo.accounts:type_name -> evenkeel.v1.LoanAccounts
-	27,  // 26: evenkeel.v1.LoanInfo.schedule_terms:type_name -> evenkeel.v1.ScheduleTerms
-	37,  // 27: evenkeel.v1.LoanSchedule.instalments:type_name -> evenkeel.v1.Instalment
-	38,  // 28: evenkeel.v1.LoanSchedule.payments:type_name -> evenkeel.v1.LoanPayment
-	35,  // 29: evenkeel.v1.LoanSchedule.changes:type_name -> evenkeel.v1.LoanChange
-	34,  // 30: evenkeel.v1.LoanSchedule.fees:type_name -> evenkeel.v1.LoanFee
-	36,  // 31: evenkeel.v1.LoanChange.terms:type_name -> evenkeel.v1.NewLoanTerms
-	0,   // 32: evenkeel.v1.ListLoansResponse.status:type_name -> evenkeel.v1.BankStatus
-	32,  // 33: evenkeel.v1.ListLoansResponse.loans:type_name -> evenkeel.v1.LoanInfo
-	27,  // 34: evenkeel.v1.PreviewScheduleRequest.schedule:type_name -> evenkeel.v1.ScheduleTerms
-	0,   // 35: evenkeel.v1.PreviewScheduleResponse.status:type_name -> evenkeel.v1.BankStatus
-	37,  // 36: evenkeel.v1.PreviewScheduleResponse.schedule:type_name -> evenkeel.v1.Instalment
-	0,   // 37: evenkeel.v1.SetLimitResponse.status:type_name -> evenkeel.v1.BankStatus
-	121, // 38: evenkeel.v1.DrawRequest.note:type_name -> evenkeel.v1.Note
-	0,   // 39: evenkeel.v1.DrawResponse.status:type_name -> evenkeel.v1.BankStatus
-	121, // 40: evenkeel.v1.RepayRequest.note:type_name -> evenkeel.v1.Note
-	0,   // 41: evenkeel.v1.RepayResponse.status:type_name -> evenkeel.v1.BankStatus
-	121, // 42: evenkeel.v1.ReverseRepaymentRequest.note:type_name -> evenkeel.v1.Note
-	0,   // 43: evenkeel.v1.ReverseRepaymentResponse.status:type_name -> evenkeel.v1.BankStatus
-	121, // 44: evenkeel.v1.ChargeFeeRequest.note:type_name -> evenkeel.v1.Note
-	0,   // 45: evenkeel.v1.ChargeFeeResponse.status:type_name -> evenkeel.v1.BankStatus
-	121, // 46: evenkeel.v1.CorrectRequest.note:type_name -> evenkeel.v1.Note
-	1,   // 47: evenkeel.v1.CorrectRequest.kind:type_name -> evenkeel.v1.CorrectionKind
-	0,   // 48: evenkeel.v1.CorrectResponse.status:type_name -> evenkeel.v1.BankStatus
-	121, // 49: evenkeel.v1.WriteOffRequest.note:type_name -> evenkeel.v1.Note
-	0,   // 50: evenkeel.v1.WriteOffResponse.status:type_name -> evenkeel.v1.BankStatus
-	36,  // 51: evenkeel.v1.ChangeLoanRequest.terms:type_name -> evenkeel.v1.NewLoanTerms
-	121, // 52: evenkeel.v1.ChangeLoanRequest.note:type_name -> evenkeel.v1.Note
-	0,   // 53: evenkeel.v1.ChangeLoanResponse.status:type_name -> evenkeel.v1.BankStatus
-	36,  // 54: evenkeel.v1.PreviewChangeRequest.terms:type_name -> evenkeel.v1.NewLoanTerms
-	0,   // 55: evenkeel.v1.PreviewChangeResponse.status:type_name -> evenkeel.v1.BankStatus
-	33,  // 56: evenkeel.v1.PreviewChangeResponse.schedule:type_name -> evenkeel.v1.LoanSchedule
-	121, // 57: evenkeel.v1.WaiveRequest.note:type_name -> evenkeel.v1.Note
-	0,   // 58: evenkeel.v1.WaiveResponse.status:type_name -> evenkeel.v1.BankStatus
-	121, // 59: evenkeel.v1.RefundFeeRequest.note:type_name -> evenkeel.v1.Note
-	0,   // 60: evenkeel.v1.RefundFeeResponse.status:type_name -> evenkeel.v1.BankStatus
-	121, // 61: evenkeel.v1.CancelLoanRequest.note:type_name -> evenkeel.v1.Note
-	0,   // 62: evenkeel.v1.CancelLoanResponse.status:type_name -> evenkeel.v1.BankStatus
-	121, // 63: evenkeel.v1.UndoOrderRequest.note:type_name -> evenkeel.v1.Note
-	0,   // 64: evenkeel.v1.UndoOrderResponse.status:type_name -> evenkeel.v1.BankStatus
-	0,   // 65: evenkeel.v1.ImportLoanResponse.status:type_name -> evenkeel.v1.BankStatus
-	69,  // 66: evenkeel.v1.ImportLoansRequest.loans:type_name -> evenkeel.v1.ImportLoanRequest
-	0,   // 67: evenkeel.v1.ImportLoansResponse.status:type_name -> evenkeel.v1.BankStatus
-	70,  // 68: evenkeel.v1.ImportLoansResponse.results:type_name -> evenkeel.v1.ImportLoanResponse
-	74,  // 69: evenkeel.v1.ImportDepositsRequest.deposits:type_name -> evenkeel.v1.ImportDepositRequest
-	0,   // 70: evenkeel.v1.ImportDepositsResponse.status:type_name -> evenkeel.v1.BankStatus
-	76,  // 71: evenkeel.v1.ImportDepositsResponse.results:type_name -> evenkeel.v1.ImportDepositResponse
-	0,   // 72: evenkeel.v1.ImportDepositResponse.status:type_name -> evenkeel.v1.BankStatus
-	0,   // 73: evenkeel.v1.OpenInstitutionResponse.status:type_name -> evenkeel.v1.BankStatus
-	85,  // 74: evenkeel.v1.OpenInstitutionResponse.institution:type_name -> evenkeel.v1.InstitutionInfo
-	89,  // 75: evenkeel.v1.OpenInstitutionResponse.late_terms:type_name -> evenkeel.v1.ProductTerms
-	89,  // 76: evenkeel.v1.OpenInstitutionResponse.unlisted_terms:type_name -> evenkeel.v1.ProductTerms
-	79,  // 77: evenkeel.v1.OpenInstitutionResponse.changes:type_name -> evenkeel.v1.FieldChange
-	0,   // 78: evenkeel.v1.WorkDaysResponse.status:type_name -> evenkeel.v1.BankStatus
-	82,  // 79: evenkeel.v1.WorkDaysResponse.days:type_name -> evenkeel.v1.WorkedDay
-	0,   // 80: evenkeel.v1.ListInstitutionsResponse.status:type_name -> evenkeel.v1.BankStatus
-	85,  // 81: evenkeel.v1.ListInstitutionsResponse.institutions:type_name -> evenkeel.v1.InstitutionInfo
-	0,   // 82: evenkeel.v1.GetInstitutionResponse.status:type_name -> evenkeel.v1.BankStatus
-	85,  // 83: evenkeel.v1.GetInstitutionResponse.institution:type_name -> evenkeel.v1.InstitutionInfo
-	89,  // 84: evenkeel.v1.GetInstitutionResponse.terms:type_name -> evenkeel.v1.ProductTerms
-	88,  // 85: evenkeel.v1.GetInstitutionResponse.chart:type_name -> evenkeel.v1.ChartCode
-	90,  // 86: evenkeel.v1.ProductTerms.deposit:type_name -> evenkeel.v1.DepositTerms
-	92,  // 87: evenkeel.v1.DepositTerms.tiers:type_name -> evenkeel.v1.RateTier
-	91,  // 88: evenkeel.v1.DepositTerms.penalty:type_name -> evenkeel.v1.DepositPenalty
-	0,   // 89: evenkeel.v1.GetDayResponse.status:type_name -> evenkeel.v1.BankStatus
-	95,  // 90: evenkeel.v1.GetDayResponse.day:type_name -> evenkeel.v1.BusinessDay
-	97,  // 91: evenkeel.v1.BusinessDay.balances:type_name -> evenkeel.v1.DayBalance
-	96,  // 92: evenkeel.v1.BusinessDay.cuts:type_name -> evenkeel.v1.DayCut
-	0,   // 93: evenkeel.v1.ListDaysResponse.status:type_name -> evenkeel.v1.BankStatus
-	95,  // 94: evenkeel.v1.ListDaysResponse.days:type_name -> evenkeel.v1.BusinessDay
-	0,   // 95: evenkeel.v1.CloseDayResponse.status:type_name -> evenkeel.v1.BankStatus
-	95,  // 96: evenkeel.v1.CloseDayResponse.day:type_name -> evenkeel.v1.BusinessDay
-	0,   // 97: evenkeel.v1.CloseYearResponse.status:type_name -> evenkeel.v1.BankStatus
-	2,   // 98: evenkeel.v1.GetReportRequest.kind:type_name -> evenkeel.v1.ReportKind
-	0,   // 99: evenkeel.v1.GetReportResponse.status:type_name -> evenkeel.v1.BankStatus
-	108, // 100: evenkeel.v1.GetReportResponse.balance_sheet:type_name -> evenkeel.v1.BalanceSheet
-	109, // 101: evenkeel.v1.GetReportResponse.profit_and_loss:type_name -> evenkeel.v1.ProfitAndLoss
-	106, // 102: evenkeel.v1.GetReportResponse.journal:type_name -> evenkeel.v1.Journal
-	107, // 103: evenkeel.v1.Journal.lines:type_name -> evenkeel.v1.JournalLine
-	110, // 104: evenkeel.v1.BalanceSheet.assets:type_name -> evenkeel.v1.ReportSection
-	110, // 105: evenkeel.v1.BalanceSheet.liabilities:type_name -> evenkeel.v1.ReportSection
-	110, // 106: evenkeel.v1.BalanceSheet.equity:type_name -> evenkeel.v1.ReportSection
-	110, // 107: evenkeel.v1.BalanceSheet.memo:type_name -> evenkeel.v1.ReportSection
-	110, // 108: evenkeel.v1.ProfitAndLoss.income:type_name -> evenkeel.v1.ReportSection
-	110, // 109: evenkeel.v1.ProfitAndLoss.expenses:type_name -> evenkeel.v1.ReportSection
-	110, // 110: evenkeel.v1.ProfitAndLoss.unclassified:type_name -> evenkeel.v1.ReportSection
-	111, // 111: evenkeel.v1.ReportSection.lines:type_name -> evenkeel.v1.ReportLine
-	0,   // 112: evenkeel.v1.GetLoanBookResponse.status:type_name -> evenkeel.v1.BankStatus
-	114, // 113: evenkeel.v1.GetLoanBookResponse.bands:type_name -> evenkeel.v1.LoanBand
-	0,   // 114: evenkeel.v1.ClaimNameResponse.status:type_name -> evenkeel.v1.BankStatus
-	0,   // 115: evenkeel.v1.ResolveNamesResponse.status:type_name -> evenkeel.v1.BankStatus
-	119, // 116: evenkeel.v1.ResolveNamesResponse.accounts:type_name -> evenkeel.v1.NamedAccount
-	120, // 117: evenkeel.v1.ResolveNamesResponse.names:type_name -> evenkeel.v1.AccountNames
-	3,   // 118: evenkeel.v1.Bank.OpenAccount:input_type -> evenkeel.v1.OpenAccountRequest
-	5,   // 119: evenkeel.v1.Bank.CloseAccount:input_type -> evenkeel.v1.CloseAccountRequest
-	7,   // 120: evenkeel.v1.Bank.GetCustomer:input_type -> evenkeel.v1.GetCustomerRequest
-	11,  // 121: evenkeel.v1.Bank.GetStatement:input_type -> evenkeel.v1.GetStatementRequest
-	9,   // 122: evenkeel.v1.Bank.SetOverdraft:input_type -> evenkeel.v1.SetOverdraftRequest
-	14,  // 123: evenkeel.v1.Bank.OpenDeposit:input_type -> evenkeel.v1.OpenDepositRequest
-	19,  // 124: evenkeel.v1.Bank.GetDeposit:input_type -> evenkeel.v1.GetDepositRequest
-	22,  // 125: evenkeel.v1.Bank.CloseDeposit:input_type -> evenkeel.v1.CloseDepositRequest
-	24,  // 126: evenkeel.v1.Bank.PreviewCloseDeposit:input_type -> evenkeel.v1.PreviewCloseDepositRequest
-	26,  // 127: evenkeel.v1.Bank.OpenLoan:input_type -> evenkeel.v1.OpenLoanRequest
-	30,  // 128: evenkeel.v1.Bank.GetLoan:input_type -> evenkeel.v1.GetLoanRequest
-	39,  // 129: evenkeel.v1.Bank.ListLoans:input_type -> evenkeel.v1.ListLoansRequest
-	41,  // 130: evenkeel.v1.Bank.PreviewSchedule:input_type -> evenkeel.v1.PreviewScheduleRequest
-	43,  // 131: evenkeel.v1.Bank.SetLimit:input_type -> evenkeel.v1.SetLimitRequest
-	45,  // 132: evenkeel.v1.Bank.Draw:input_type -> evenkeel.v1.DrawRequest
-	47,  // 133: evenkeel.v1.Bank.Repay:input_type -> evenkeel.v1.RepayRequest
-	49,  // 134: evenkeel.v1.Bank.ReverseRepayment:input_type -> evenkeel.v1.ReverseRepaymentRequest
-	51,  // 135: evenkeel.v1.Bank.ChargeFee:input_type -> evenkeel.v1.ChargeFeeRequest
-	53,  // 136: evenkeel.v1.Bank.Correct:input_type -> evenkeel.v1.CorrectRequest
-	55,  // 137: evenkeel.v1.Bank.WriteOff:input_type -> evenkeel.v1.WriteOffRequest
-	57,  // 138: evenkeel.v1.Bank.ChangeLoan:input_type -> evenkeel.v1.ChangeLoanRequest
-	59,  // 139: evenkeel.v1.Bank.PreviewChange:input_type -> evenkeel.v1.PreviewChangeRequest
-	61,  // 140: evenkeel.v1.Bank.Waive:input_type -> evenkeel.v1.WaiveRequest
-	63,  // 141: evenkeel.v1.Bank.RefundFee:input_type -> evenkeel.v1.RefundFeeRequest
-	65,  // 142: evenkeel.v1.Bank.CancelLoan:input_type -> evenkeel.v1.CancelLoanRequest
-	67,  // 143: evenkeel.v1.Bank.UndoOrder:input_type -> evenkeel.v1.UndoOrderRequest
-	69,  // 144: evenkeel.v1.Bank.ImportLoan:input_type -> evenkeel.v1.ImportLoanRequest
-	71,  // 145: evenkeel.v1.Bank.ImportLoans:input_type -> evenkeel.v1.ImportLoansRequest
-	73,  // 146: evenkeel.v1.Bank.ImportDeposits:input_type -> evenkeel.v1.ImportDepositsRequest
-	77,  // 147: evenkeel.v1.Bank.OpenInstitution:input_type -> evenkeel.v1.OpenInstitutionRequest
-	83,  // 148: evenkeel.v1.Bank.ListInstitutions:input_type -> evenkeel.v1.ListInstitutionsRequest
-	86,  // 149: evenkeel.v1.Bank.GetInstitution:input_type -> evenkeel.v1.GetInstitutionRequest
-	93,  // 150: evenkeel.v1.Bank.GetDay:input_type -> evenkeel.v1.GetDayRequest
-	98,  // 151: evenkeel.v1.Bank.ListDays:input_type -> evenkeel.v1.ListDaysRequest
-	100, // 152: evenkeel.v1.Bank.CloseDay:input_type -> evenkeel.v1.CloseDayRequest
-	80,  // 153: evenkeel.v1.Bank.WorkDays:input_type -> evenkeel.v1.WorkDaysRequest
-	102, // 154: evenkeel.v1.Bank.CloseYear:input_type -> evenkeel.v1.CloseYearRequest
-	104, // 155: evenkeel.v1.Bank.GetReport:input_type -> evenkeel.v1.GetReportRequest
-	112, // 156: evenkeel.v1.Bank.GetLoanBook:input_type -> evenkeel.v1.GetLoanBookRequest
-	115, // 157: evenkeel.v1.Bank.ClaimName:input_type -> evenkeel.v1.ClaimNameRequest
-	117, // 158: evenkeel.v1.Bank.ResolveNames:input_type -> evenkeel.v1.ResolveNamesRequest
-	4,   // 159: evenkeel.v1.Bank.OpenAccount:output_type -> evenkeel.v1.OpenAccountResponse
-	6,   // 160: evenkeel.v1.Bank.CloseAccount:output_type -> evenkeel.v1.CloseAccountResponse
-	8,   // 161: evenkeel.v1.Bank.GetCustomer:output_type -> evenkeel.v1.GetCustomerResponse
-	12,  // 162: evenkeel.v1.Bank.GetStatement:output_type -> evenkeel.v1.GetStatementResponse
-	10,  // 163: evenkeel.v1.Bank.SetOverdraft:output_type -> evenkeel.v1.SetOverdraftResponse
-	15,  // 164: evenkeel.v1.Bank.OpenDeposit:output_type -> evenkeel.v1.OpenDepositResponse
-	20,  // 165: evenkeel.v1.Bank.GetDeposit:output_type -> evenkeel.v1.GetDepositResponse
-	23,  // 166: evenkeel.v1.Bank.CloseDeposit:output_type -> evenkeel.v1.CloseDepositResponse
-	25,  // 167: evenkeel.v1.Bank.PreviewCloseDeposit:output_type -> evenkeel.v1.PreviewCloseDepositResponse
-	28,  // 168: evenkeel.v1.Bank.OpenLoan:output_type -> evenkeel.v1.OpenLoanResponse
-	31,  // 169: evenkeel.v1.Bank.GetLoan:output_type -> evenkeel.v1.GetLoanResponse
-	40,  // 170: evenkeel.v1.Bank.ListLoans:output_type -> evenkeel.v1.ListLoansResponse
-	42,  // 171: evenkeel.v1.Bank.PreviewSchedule:output_type -> evenkeel.v1.PreviewScheduleResponse
-	44,  // 172: evenkeel.v1.Bank.SetLimit:output_type -> evenkeel.v1.SetLimitResponse
-	46,  // 173: evenkeel.v1.Bank.Draw:output_type -> evenkeel.v1.DrawResponse
-	48,  // 174: evenkeel.v1.Bank.Repay:output_type -> evenkeel.v1.RepayResponse
-	50,  // 175: evenkeel.v1.Bank.ReverseRepayment:output_type -> evenkeel.v1.ReverseRepaymentResponse
-	52,  // 176: evenkeel.v1.Bank.ChargeFee:output_type -> evenkeel.v1.ChargeFeeResponse
-	54,  // 177: evenkeel.v1.Bank.Correct:output_type -> evenkeel.v1.CorrectResponse
-	56,  // 178: evenkeel.v1.Bank.WriteOff:output_type -> evenkeel.v1.WriteOffResponse
-	58,  // 179: evenkeel.v1.Bank.ChangeLoan:output_type -> evenkeel.v1.ChangeLoanResponse
-	60,  // 180: evenkeel.v1.Bank.PreviewChange:output_type -> evenkeel.v1.PreviewChangeResponse
-	62,  // 181: evenkeel.v1.Bank.Waive:output_type -> evenkeel.v1.WaiveResponse
-	64,  // 182: evenkeel.v1.Bank.RefundFee:output_type -> evenkeel.v1.RefundFeeResponse
-	66,  // 183: evenkeel.v1.Bank.CancelLoan:output_type -> evenkeel.v1.CancelLoanResponse
-	68,  // 184: evenkeel.v1.Bank.UndoOrder:output_type -> evenkeel.v1.UndoOrderResponse
-	70,  // 185: evenkeel.v1.Bank.ImportLoan:output_type -> evenkeel.v1.ImportLoanResponse
-	72,  // 186: evenkeel.v1.Bank.ImportLoans:output_type -> evenkeel.v1.ImportLoansResponse
-	75,  // 187: evenkeel.v1.Bank.ImportDeposits:output_type -> evenkeel.v1.ImportDepositsResponse
-	78,  // 188: evenkeel.v1.Bank.OpenInstitution:output_type -> evenkeel.v1.OpenInstitutionResponse
-	84,  // 189: evenkeel.v1.Bank.ListInstitutions:output_type -> evenkeel.v1.ListInstitutionsResponse
-	87,  // 190: evenkeel.v1.Bank.GetInstitution:output_type -> evenkeel.v1.GetInstitutionResponse
-	94,  // 191: evenkeel.v1.Bank.GetDay:output_type -> evenkeel.v1.GetDayResponse
-	99,  // 192: evenkeel.v1.Bank.ListDays:output_type -> evenkeel.v1.ListDaysResponse
-	101, // 193: evenkeel.v1.Bank.CloseDay:output_type -> evenkeel.v1.CloseDayResponse
-	81,  // 194: evenkeel.v1.Bank.WorkDays:output_type -> evenkeel.v1.WorkDaysResponse
-	103, // 195: evenkeel.v1.Bank.CloseYear:output_type -> evenkeel.v1.CloseYearResponse
-	105, // 196: evenkeel.v1.Bank.GetReport:output_type -> evenkeel.v1.GetReportResponse
-	113, // 197: evenkeel.v1.Bank.GetLoanBook:output_type -> evenkeel.v1.GetLoanBookResponse
-	116, // 198: evenkeel.v1.Bank.ClaimName:output_type -> evenkeel.v1.ClaimNameResponse
-	118, // 199: evenkeel.v1.Bank.ResolveNames:output_type -> evenkeel.v1.ResolveNamesResponse
-	159, // [159:200] is the sub-list for method output_type
-	118, // [118:159] is the sub-list for method input_type
-	118, // [118:118] is the sub-list for extension type_name
-	118, // [118:118] is the sub-list for extension extendee
-	0,   // [0:118] is the sub-list for field type_name
+	139, // 5: evenkeel.v1.WriteOffOverdraftRequest.note:type_name -> evenkeel.v1.Note
+	139, // 6: evenkeel.v1.RecoverOverdraftRequest.note:type_name -> evenkeel.v1.Note
+	0,   // 7: evenkeel.v1.RecoverOverdraftResponse.status:type_name -> evenkeel.v1.BankStatus
+	139, // 8: evenkeel.v1.CreditAsOfRequest.note:type_name -> evenkeel.v1.Note
+	0,   // 9: evenkeel.v1.CreditAsOfResponse.status:type_name -> evenkeel.v1.BankStatus
+	0,   // 10: evenkeel.v1.GetStatementResponse.status:type_name -> evenkeel.v1.BankStatus
+	18,  // 11: evenkeel.v1.GetStatementResponse.lines:type_name -> evenkeel.v1.StatementLine
+	0,   // 12: evenkeel.v1.OpenDepositResponse.status:type_name -> evenkeel.v1.BankStatus
+	21,  // 13: evenkeel.v1.OpenDepositResponse.deposit:type_name -> evenkeel.v1.DepositInfo
+	23,  // 14: evenkeel.v1.DepositInfo.ending:type_name -> evenkeel.v1.DepositEnding
+	22,  // 15: evenkeel.v1.DepositInfo.closing:type_name -> evenkeel.v1.DepositClosing
+	0,   // 16: evenkeel.v1.GetDepositResponse.status:type_name -> evenkeel.v1.BankStatus
+	21,  // 17: evenkeel.v1.GetDepositResponse.deposit:type_name -> evenkeel.v1.DepositInfo
+	26,  // 18: evenkeel.v1.GetDepositResponse.postings:type_name -> evenkeel.v1.InterestPosting
+	0,   // 19: evenkeel.v1.CloseDepositResponse.status:type_name -> evenkeel.v1.BankStatus
+	23,  // 20: evenkeel.v1.CloseDepositResponse.ending:type_name -> evenkeel.v1.DepositEnding
+	0,   // 21: evenkeel.v1.PreviewCloseDepositResponse.status:type_name -> evenkeel.v1.BankStatus
+	22,  // 22: evenkeel.v1.PreviewCloseDepositResponse.closing:type_name -> evenkeel.v1.DepositClosing
+	32,  // 23: evenkeel.v1.OpenLoanRequest.schedule:type_name -> evenkeel.v1.ScheduleTerms
+	0,   // 24: evenkeel.v1.OpenLoanResponse.status:type_name -> evenkeel.v1.BankStatus
+	34,  // 25: evenkeel.v1.OpenLoanResponse.accounts:type_name -> evenkeel.v1.LoanAccounts
+	0,   // 26: evenkeel.v1.GetLoanResponse.status:type_name -> evenkeel.v1.BankStatus
+	37,  // 27: evenkeel.v1.GetLoanResponse.loan:type_name -> evenkeel.v1.LoanInfo
+	38,  // 28: evenkeel.v1.GetLoanResponse.schedule:type_name -> evenkeel.v1.LoanSchedule
+	103, // 29: evenkeel.v1.LoanInfo.terms:type_name -> evenkeel.v1.ProductTerms
+	34,  // 30: evenkeel.v1.LoanInfo.accounts:type_name -> evenkeel.v1.LoanAccounts
+	32,  // 31: evenkeel.v1.LoanInfo.schedule_terms:type_name -> evenkeel.v1.ScheduleTerms
+	42,  // 32: evenkeel.v1.LoanSchedule.instalments:type_name -> evenkeel.v1.Instalment
+	43,  // 33: evenkeel.v1.LoanSchedule.payments:type_name -> evenkeel.v1.LoanPayment
+	40,  // 34: evenkeel.v1.LoanSchedule.changes:type_name -> evenkeel.v1.LoanChange
+	39,  // 35: evenkeel.v1.LoanSchedule.fees:type_name -> evenkeel.v1.LoanFee
+	41,  // 36: evenkeel.v1.LoanChange.terms:type_name -> evenkeel.v1.NewLoanTerms
+	0,   // 37: evenkeel.v1.ListLoansResponse.status:type_name -> evenkeel.v1.BankStatus
+	37,  // 38: evenkeel.v1.ListLoansResponse.loans:type_name -> evenkeel.v1.LoanInfo
+	32,  // 39: evenkeel.v1.PreviewScheduleRequest.schedule:type_name -> evenkeel.v1.ScheduleTerms
+	0,   // 40: evenkeel.v1.PreviewScheduleResponse.status:type_name -> evenkeel.v1.BankStatus
+	42,  // 41: evenkeel.v1.PreviewScheduleResponse.schedule:type_name -> evenkeel.v1.Instalment
+	0,   // 42: evenkeel.v1.SetLimitResponse.status:type_name -> evenkeel.v1.BankStatus
+	139, // 43: evenkeel.v1.DrawRequest.note:type_name -> evenkeel.v1.Note
+	0,   // 44: evenkeel.v1.DrawResponse.status:type_name -> evenkeel.v1.BankStatus
+	139, // 45: evenkeel.v1.RepayRequest.note:type_name -> evenkeel.v1.Note
+	0,   // 46: evenkeel.v1.RepayResponse.status:type_name -> evenkeel.v1.BankStatus
+	139, // 47: evenkeel.v1.ReverseRepaymentRequest.note:type_name -> evenkeel.v1.Note
+	0,   // 48: evenkeel.v1.ReverseRepaymentResponse.status:type_name -> evenkeel.v1.BankStatus
+	139, // 49: evenkeel.v1.ChargeFeeRequest.note:type_name -> evenkeel.v1.Note
+	0,   // 50: evenkeel.v1.ChargeFeeResponse.status:type_name -> evenkeel.v1.BankStatus
+	139, // 51: evenkeel.v1.CorrectRequest.note:type_name -> evenkeel.v1.Note
+	1,   // 52: evenkeel.v1.CorrectRequest.kind:type_name -> evenkeel.v1.CorrectionKind
+	0,   // 53: evenkeel.v1.CorrectResponse.status:type_name -> evenkeel.v1.BankStatus
+	139, // 54: evenkeel.v1.WriteOffRequest.note:type_name -> evenkeel.v1.Note
+	0,   // 55: evenkeel.v1.WriteOffResponse.status:type_name -> evenkeel.v1.BankStatus
+	41,  // 56: evenkeel.v1.ChangeLoanRequest.terms:type_name -> evenkeel.v1.NewLoanTerms
+	139, // 57: evenkeel.v1.ChangeLoanRequest.note:type_name -> evenkeel.v1.Note
+	0,   // 58: evenkeel.v1.ChangeLoanResponse.status:type_name -> evenkeel.v1.BankStatus
+	41,  // 59: evenkeel.v1.PreviewChangeRequest.terms:type_name -> evenkeel.v1.NewLoanTerms
+	0,   // 60: evenkeel.v1.PreviewChangeResponse.status:type_name -> evenkeel.v1.BankStatus
+	38,  // 61: evenkeel.v1.PreviewChangeResponse.schedule:type_name -> evenkeel.v1.LoanSchedule
+	139, // 62: evenkeel.v1.WaiveRequest.note:type_name -> evenkeel.v1.Note
+	0,   // 63: evenkeel.v1.WaiveResponse.status:type_name -> evenkeel.v1.BankStatus
+	139, // 64: evenkeel.v1.RefundFeeRequest.note:type_name -> evenkeel.v1.Note
+	0,   // 65: evenkeel.v1.RefundFeeResponse.status:type_name -> evenkeel.v1.BankStatus
+	139, // 66: evenkeel.v1.CancelLoanRequest.note:type_name -> evenkeel.v1.Note
+	0,   // 67: evenkeel.v1.CancelLoanResponse.status:type_name -> evenkeel.v1.BankStatus
+	139, // 68: evenkeel.v1.UndoOrderRequest.note:type_name -> evenkeel.v1.Note
+	0,   // 69: evenkeel.v1.UndoOrderResponse.status:type_name -> evenkeel.v1.BankStatus
+	0,   // 70: evenkeel.v1.ImportLoanResponse.status:type_name -> evenkeel.v1.BankStatus
+	74,  // 71: evenkeel.v1.ImportLoansRequest.loans:type_name -> evenkeel.v1.ImportLoanRequest
+	0,   // 72: evenkeel.v1.ImportLoansResponse.status:type_name -> evenkeel.v1.BankStatus
+	75,  // 73: evenkeel.v1.ImportLoansResponse.results:type_name -> evenkeel.v1.ImportLoanResponse
+	79,  // 74: evenkeel.v1.ImportDepositsRequest.deposits:type_name -> evenkeel.v1.ImportDepositRequest
+	80,  // 75: evenkeel.v1.ImportDepositRequest.blocks:type_name -> evenkeel.v1.ImportedBlocks
+	82,  // 76: evenkeel.v1.ImportAccountsRequest.accounts:type_name -> evenkeel.v1.ImportAccountRequest
+	80,  // 77: evenkeel.v1.ImportAccountRequest.blocks:type_name -> evenkeel.v1.ImportedBlocks
+	0,   // 78: evenkeel.v1.ImportAccountsResponse.status:type_name -> evenkeel.v1.BankStatus
+	84,  // 79: evenkeel.v1.ImportAccountsResponse.results:type_name -> evenkeel.v1.ImportAccountResponse
+	0,   // 80: evenkeel.v1.ImportAccountResponse.status:type_name -> evenkeel.v1.BankStatus
+	86,  // 81: evenkeel.v1.ImportCreditLinesRequest.loans:type_name -> evenkeel.v1.ImportCreditLineRequest
+	0,   // 82: evenkeel.v1.ImportCreditLinesResponse.status:type_name -> evenkeel.v1.BankStatus
+	88,  // 83: evenkeel.v1.ImportCreditLinesResponse.results:type_name -> evenkeel.v1.ImportCreditLineResponse
+	0,   // 84: evenkeel.v1.ImportCreditLineResponse.status:type_name -> evenkeel.v1.BankStatus
+	0,   // 85: evenkeel.v1.ImportDepositsResponse.status:type_name -> evenkeel.v1.BankStatus
+	90,  // 86: evenkeel.v1.ImportDepositsResponse.results:type_name -> evenkeel.v1.ImportDepositResponse
+	0,   // 87: evenkeel.v1.ImportDepositResponse.status:type_name -> evenkeel.v1.BankStatus
+	0,   // 88: evenkeel.v1.OpenInstitutionResponse.status:type_name -> evenkeel.v1.BankStatus
+	99,  // 89: evenkeel.v1.OpenInstitutionResponse.institution:type_name -> evenkeel.v1.InstitutionInfo
+	103, // 90: evenkeel.v1.OpenInstitutionResponse.late_terms:type_name -> evenkeel.v1.ProductTerms
+	103, // 91: evenkeel.v1.OpenInstitutionResponse.unlisted_terms:type_name -> evenkeel.v1.ProductTerms
+	93,  // 92: evenkeel.v1.OpenInstitutionResponse.changes:type_name -> evenkeel.v1.FieldChange
+	0,   // 93: evenkeel.v1.WorkDaysResponse.status:type_name -> evenkeel.v1.BankStatus
+	96,  // 94: evenkeel.v1.WorkDaysResponse.days:type_name -> evenkeel.v1.WorkedDay
+	0,   // 95: evenkeel.v1.ListInstitutionsResponse.status:type_name -> evenkeel.v1.BankStatus
+	99,  // 96: evenkeel.v1.ListInstitutionsResponse.institutions:type_name -> evenkeel.v1.InstitutionInfo
+	0,   // 97: evenkeel.v1.GetInstitutionResponse.status:type_name -> evenkeel.v1.BankStatus
+	99,  // 98: evenkeel.v1.GetInstitutionResponse.institution:type_name -> evenkeel.v1.InstitutionInfo
+	103, // 99: evenkeel.v1.GetInstitutionResponse.terms:type_name -> evenkeel.v1.ProductTerms
+	102, // 100: evenkeel.v1.GetInstitutionResponse.chart:type_name -> evenkeel.v1.ChartCode
+	104, // 101: evenkeel.v1.ProductTerms.deposit:type_name -> evenkeel.v1.DepositTerms
+	106, // 102: evenkeel.v1.DepositTerms.tiers:type_name -> evenkeel.v1.RateTier
+	105, // 103: evenkeel.v1.DepositTerms.penalty:type_name -> evenkeel.v1.DepositPenalty
+	0,   // 104: evenkeel.v1.GetDayResponse.status:type_name -> evenkeel.v1.BankStatus
+	109, // 105: evenkeel.v1.GetDayResponse.day:type_name -> evenkeel.v1.BusinessDay
+	111, // 106: evenkeel.v1.BusinessDay.balances:type_name -> evenkeel.v1.DayBalance
+	110, // 107: evenkeel.v1.BusinessDay.cuts:type_name -> evenkeel.v1.DayCut
+	0,   // 108: evenkeel.v1.ListDaysResponse.status:type_name -> evenkeel.v1.BankStatus
+	109, // 109: evenkeel.v1.ListDaysResponse.days:type_name -> evenkeel.v1.BusinessDay
+	0,   // 110: evenkeel.v1.CloseDayResponse.status:type_name -> evenkeel.v1.BankStatus
+	109, // 111: evenkeel.v1.CloseDayResponse.day:type_name -> evenkeel.v1.BusinessDay
+	0,   // 112: evenkeel.v1.CloseYearResponse.status:type_name -> evenkeel.v1.BankStatus
+	2,   // 113: evenkeel.v1.GetReportRequest.kind:type_name -> evenkeel.v1.ReportKind
+	0,   // 114: evenkeel.v1.GetReportResponse.status:type_name -> evenkeel.v1.BankStatus
+	122, // 115: evenkeel.v1.GetReportResponse.balance_sheet:type_name -> evenkeel.v1.BalanceSheet
+	123, // 116: evenkeel.v1.GetReportResponse.profit_and_loss:type_name -> evenkeel.v1.ProfitAndLoss
+	120, // 117: evenkeel.v1.GetReportResponse.journal:type_name -> evenkeel.v1.Journal
+	121, // 118: evenkeel.v1.Journal.lines:type_name -> evenkeel.v1.JournalLine
+	124, // 119: evenkeel.v1.BalanceSheet.assets:type_name -> evenkeel.v1.ReportSection
+	124, // 120: evenkeel.v1.BalanceSheet.liabilities:type_name -> evenkeel.v1.ReportSection
+	124, // 121: evenkeel.v1.BalanceSheet.equity:type_name -> evenkeel.v1.ReportSection
+	124, // 122: evenkeel.v1.BalanceSheet.memo:type_name -> evenkeel.v1.ReportSection
+	124, // 123: evenkeel.v1.ProfitAndLoss.income:type_name -> evenkeel.v1.ReportSection
+	124, // 124: evenkeel.v1.ProfitAndLoss.expenses:type_name -> evenkeel.v1.ReportSection
+	124, // 125: evenkeel.v1.ProfitAndLoss.unclassified:type_name -> evenkeel.v1.ReportSection
+	125, // 126: evenkeel.v1.ReportSection.lines:type_name -> evenkeel.v1.ReportLine
+	0,   // 127: evenkeel.v1.ListPositionsResponse.status:type_name -> evenkeel.v1.BankStatus
+	128, // 128: evenkeel.v1.ListPositionsResponse.positions:type_name -> evenkeel.v1.Position
+	129, // 129: evenkeel.v1.ListPositionsResponse.totals:type_name -> evenkeel.v1.PositionTotal
+	0,   // 130: evenkeel.v1.GetLoanBookResponse.status:type_name -> evenkeel.v1.BankStatus
+	132, // 131: evenkeel.v1.GetLoanBookResponse.bands:type_name -> evenkeel.v1.LoanBand
+	0,   // 132: evenkeel.v1.ClaimNameResponse.status:type_name -> evenkeel.v1.BankStatus
+	0,   // 133: evenkeel.v1.ResolveNamesResponse.status:type_name -> evenkeel.v1.BankStatus
+	137, // 134: evenkeel.v1.ResolveNamesResponse.accounts:type_name -> evenkeel.v1.NamedAccount
+	138, // 135: evenkeel.v1.ResolveNamesResponse.names:type_name -> evenkeel.v1.AccountNames
+	3,   // 136: evenkeel.v1.Bank.OpenAccount:input_type -> evenkeel.v1.OpenAccountRequest
+	5,   // 137: evenkeel.v1.Bank.CloseAccount:input_type -> evenkeel.v1.CloseAccountRequest
+	7,   // 138: evenkeel.v1.Bank.GetCustomer:input_type -> evenkeel.v1.GetCustomerRequest
+	16,  // 139: evenkeel.v1.Bank.GetStatement:input_type -> evenkeel.v1.GetStatementRequest
+	9,   // 140: evenkeel.v1.Bank.SetOverdraft:input_type -> evenkeel.v1.SetOverdraftRequest
+	11,  // 141: evenkeel.v1.Bank.WriteOffOverdraft:input_type -> evenkeel.v1.WriteOffOverdraftRequest
+	12,  // 142: evenkeel.v1.Bank.RecoverOverdraft:input_type -> evenkeel.v1.RecoverOverdraftRequest
+	14,  // 143: evenkeel.v1.Bank.CreditAsOf:input_type -> evenkeel.v1.CreditAsOfRequest
+	19,  // 144: evenkeel.v1.Bank.OpenDeposit:input_type -> evenkeel.v1.OpenDepositRequest
+	24,  // 145: evenkeel.v1.Bank.GetDeposit:input_type -> evenkeel.v1.GetDepositRequest
+	27,  // 146: evenkeel.v1.Bank.CloseDeposit:input_type -> evenkeel.v1.CloseDepositRequest
+	29,  // 147: evenkeel.v1.Bank.PreviewCloseDeposit:input_type -> evenkeel.v1.PreviewCloseDepositRequest
+	31,  // 148: evenkeel.v1.Bank.OpenLoan:input_type -> evenkeel.v1.OpenLoanRequest
+	35,  // 149: evenkeel.v1.Bank.GetLoan:input_type -> evenkeel.v1.GetLoanRequest
+	44,  // 150: evenkeel.v1.Bank.ListLoans:input_type -> evenkeel.v1.ListLoansRequest
+	46,  // 151: evenkeel.v1.Bank.PreviewSchedule:input_type -> evenkeel.v1.PreviewScheduleRequest
+	48,  // 152: evenkeel.v1.Bank.SetLimit:input_type -> evenkeel.v1.SetLimitRequest
+	50,  // 153: evenkeel.v1.Bank.Draw:input_type -> evenkeel.v1.DrawRequest
+	52,  // 154: evenkeel.v1.Bank.Repay:input_type -> evenkeel.v1.RepayRequest
+	54,  // 155: evenkeel.v1.Bank.ReverseRepayment:input_type -> evenkeel.v1.ReverseRepaymentRequest
+	56,  // 156: evenkeel.v1.Bank.ChargeFee:input_type -> evenkeel.v1.ChargeFeeRequest
+	58,  // 157: evenkeel.v1.Bank.Correct:input_type -> evenkeel.v1.CorrectRequest
+	60,  // 158: evenkeel.v1.Bank.WriteOff:input_type -> evenkeel.v1.WriteOffRequest
+	62,  // 159: evenkeel.v1.Bank.ChangeLoan:input_type -> evenkeel.v1.ChangeLoanRequest
+	64,  // 160: evenkeel.v1.Bank.PreviewChange:input_type -> evenkeel.v1.PreviewChangeRequest
+	66,  // 161: evenkeel.v1.Bank.Waive:input_type -> evenkeel.v1.WaiveRequest
+	68,  // 162: evenkeel.v1.Bank.RefundFee:input_type -> evenkeel.v1.RefundFeeRequest
+	70,  // 163: evenkeel.v1.Bank.CancelLoan:input_type -> evenkeel.v1.CancelLoanRequest
+	72,  // 164: evenkeel.v1.Bank.UndoOrder:input_type -> evenkeel.v1.UndoOrderRequest
+	74,  // 165: evenkeel.v1.Bank.ImportLoan:input_type -> evenkeel.v1.ImportLoanRequest
+	76,  // 166: evenkeel.v1.Bank.ImportLoans:input_type -> evenkeel.v1.ImportLoansRequest
+	78,  // 167: evenkeel.v1.Bank.ImportDeposits:input_type -> evenkeel.v1.ImportDepositsRequest
+	81,  // 168: evenkeel.v1.Bank.ImportAccounts:input_type -> evenkeel.v1.ImportAccountsRequest
+	85,  // 169: evenkeel.v1.Bank.ImportCreditLines:input_type -> evenkeel.v1.ImportCreditLinesRequest
+	91,  // 170: evenkeel.v1.Bank.OpenInstitution:input_type -> evenkeel.v1.OpenInstitutionRequest
+	97,  // 171: evenkeel.v1.Bank.ListInstitutions:input_type -> evenkeel.v1.ListInstitutionsRequest
+	100, // 172: evenkeel.v1.Bank.GetInstitution:input_type -> evenkeel.v1.GetInstitutionRequest
+	107, // 173: evenkeel.v1.Bank.GetDay:input_type -> evenkeel.v1.GetDayRequest
+	112, // 174: evenkeel.v1.Bank.ListDays:input_type -> evenkeel.v1.ListDaysRequest
+	114, // 175: evenkeel.v1.Bank.CloseDay:input_type -> evenkeel.v1.CloseDayRequest
+	94,  // 176: evenkeel.v1.Bank.WorkDays:input_type -> evenkeel.v1.WorkDaysRequest
+	116, // 177: evenkeel.v1.Bank.CloseYear:input_type -> evenkeel.v1.CloseYearRequest
+	118, // 178: evenkeel.v1.Bank.GetReport:input_type -> evenkeel.v1.GetReportRequest
+	130, // 179: evenkeel.v1.Bank.GetLoanBook:input_type -> evenkeel.v1.GetLoanBookRequest
+	126, // 180: evenkeel.v1.Bank.ListPositions:input_type -> evenkeel.v1.ListPositionsRequest
+	133, // 181: evenkeel.v1.Bank.ClaimName:input_type -> evenkeel.v1.ClaimNameRequest
+	135, // 182: evenkeel.v1.Bank.ResolveNames:input_type -> evenkeel.v1.ResolveNamesRequest
+	4,   // 183: evenkeel.v1.Bank.OpenAccount:output_type -> evenkeel.v1.OpenAccountResponse
+	6,   // 184: evenkeel.v1.Bank.CloseAccount:output_type -> evenkeel.v1.CloseAccountResponse
+	8,   // 185: evenkeel.v1.Bank.GetCustomer:output_type -> evenkeel.v1.GetCustomerResponse
+	17,  // 186: evenkeel.v1.Bank.GetStatement:output_type -> evenkeel.v1.GetStatementResponse
+	10,  // 187: evenkeel.v1.Bank.SetOverdraft:output_type -> evenkeel.v1.SetOverdraftResponse
+	61,  // 188: evenkeel.v1.Bank.WriteOffOverdraft:output_type -> evenkeel.v1.WriteOffResponse
+	13,  // 189: evenkeel.v1.Bank.RecoverOverdraft:output_type -> evenkeel.v1.RecoverOverdraftResponse
+	15,  // 190: evenkeel.v1.Bank.CreditAsOf:output_type -> evenkeel.v1.CreditAsOfResponse
+	20,  // 191: evenkeel.v1.Bank.OpenDeposit:output_type -> evenkeel.v1.OpenDepositResponse
+	25,  // 192: evenkeel.v1.Bank.GetDeposit:output_type -> evenkeel.v1.GetDepositResponse
+	28,  // 193: evenkeel.v1.Bank.CloseDeposit:output_type -> evenkeel.v1.CloseDepositResponse
+	30,  // 194: evenkeel.v1.Bank.PreviewCloseDeposit:output_type -> evenkeel.v1.PreviewCloseDepositResponse
+	33,  // 195: evenkeel.v1.Bank.OpenLoan:output_type -> evenkeel.v1.OpenLoanResponse
+	36,  // 196: evenkeel.v1.Bank.GetLoan:output_type -> evenkeel.v1.GetLoanResponse
+	45,  // 197: evenkeel.v1.Bank.ListLoans:output_type -> evenkeel.v1.ListLoansResponse
+	47,  // 198: evenkeel.v1.Bank.PreviewSchedule:output_type -> evenkeel.v1.PreviewScheduleResponse
+	49,  // 199: evenkeel.v1.Bank.SetLimit:output_type -> evenkeel.v1.SetLimitResponse
+	51,  // 200: evenkeel.v1.Bank.Draw:output_type -> evenkeel.v1.DrawResponse
+	53,  // 201: evenkeel.v1.Bank.Repay:output_type -> evenkeel.v1.RepayResponse
+	55,  // 202: evenkeel.v1.Bank.ReverseRepayment:output_type -> evenkeel.v1.ReverseRepaymentResponse
+	57,  // 203: evenkeel.v1.Bank.ChargeFee:output_type -> evenkeel.v1.ChargeFeeResponse
+	59,  // 204: evenkeel.v1.Bank.Correct:output_type -> evenkeel.v1.CorrectResponse
+	61,  // 205: evenkeel.v1.Bank.WriteOff:output_type -> evenkeel.v1.WriteOffResponse
+	63,  // 206: evenkeel.v1.Bank.ChangeLoan:output_type -> evenkeel.v1.ChangeLoanResponse
+	65,  // 207: evenkeel.v1.Bank.PreviewChange:output_type -> evenkeel.v1.PreviewChangeResponse
+	67,  // 208: evenkeel.v1.Bank.Waive:output_type -> evenkeel.v1.WaiveResponse
+	69,  // 209: evenkeel.v1.Bank.RefundFee:output_type -> evenkeel.v1.RefundFeeResponse
+	71,  // 210: evenkeel.v1.Bank.CancelLoan:output_type -> evenkeel.v1.CancelLoanResponse
+	73,  // 211: evenkeel.v1.Bank.UndoOrder:output_type -> evenkeel.v1.UndoOrderResponse
+	75,  // 212: evenkeel.v1.Bank.ImportLoan:output_type -> evenkeel.v1.ImportLoanResponse
+	77,  // 213: evenkeel.v1.Bank.ImportLoans:output_type -> evenkeel.v1.ImportLoansResponse
+	89,  // 214: evenkeel.v1.Bank.ImportDeposits:output_type -> evenkeel.v1.ImportDepositsResponse
+	83,  // 215: evenkeel.v1.Bank.ImportAccounts:output_type -> evenkeel.v1.ImportAccountsResponse
+	87,  // 216: evenkeel.v1.Bank.ImportCreditLines:output_type -> evenkeel.v1.ImportCreditLinesResponse
+	92,  // 217: evenkeel.v1.Bank.OpenInstitution:output_type -> evenkeel.v1.OpenInstitutionResponse
+	98,  // 218: evenkeel.v1.Bank.ListInstitutions:output_type -> evenkeel.v1.ListInstitutionsResponse
+	101, // 219: evenkeel.v1.Bank.GetInstitution:output_type -> evenkeel.v1.GetInstitutionResponse
+	108, // 220: evenkeel.v1.Bank.GetDay:output_type -> evenkeel.v1.GetDayResponse
+	113, // 221: evenkeel.v1.Bank.ListDays:output_type -> evenkeel.v1.ListDaysResponse
+	115, // 222: evenkeel.v1.Bank.CloseDay:output_type -> evenkeel.v1.CloseDayResponse
+	95,  // 223: evenkeel.v1.Bank.WorkDays:output_type -> evenkeel.v1.WorkDaysResponse
+	117, // 224: evenkeel.v1.Bank.CloseYear:output_type -> evenkeel.v1.CloseYearResponse
+	119, // 225: evenkeel.v1.Bank.GetReport:output_type -> evenkeel.v1.GetReportResponse
+	131, // 226: evenkeel.v1.Bank.GetLoanBook:output_type -> evenkeel.v1.GetLoanBookResponse
+	127, // 227: evenkeel.v1.Bank.ListPositions:output_type -> evenkeel.v1.ListPositionsResponse
+	134, // 228: evenkeel.v1.Bank.ClaimName:output_type -> evenkeel.v1.ClaimNameResponse
+	136, // 229: evenkeel.v1.Bank.ResolveNames:output_type -> evenkeel.v1.ResolveNamesResponse
+	183, // [183:230] is the sub-list for method output_type
+	136, // [136:183] is the sub-list for method input_type
+	136, // [136:136] is the sub-list for extension type_name
+	136, // [136:136] is the sub-list for extension extendee
+	0,   // [0:136] is the sub-list for field type_name
 }
 
 func init() { file_evenkeel_v1_bank_proto_init() }
@@ -11555,7 +13383,7 @@ func file_evenkeel_v1_bank_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_evenkeel_v1_bank_proto_rawDesc), len(file_evenkeel_v1_bank_proto_rawDesc)),
 			NumEnums:      3,
-			NumMessages:   118,
+			NumMessages:   136,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -24,6 +24,9 @@ const (
 	Bank_GetCustomer_FullMethodName         = "/evenkeel.v1.Bank/GetCustomer"
 	Bank_GetStatement_FullMethodName        = "/evenkeel.v1.Bank/GetStatement"
 	Bank_SetOverdraft_FullMethodName        = "/evenkeel.v1.Bank/SetOverdraft"
+	Bank_WriteOffOverdraft_FullMethodName   = "/evenkeel.v1.Bank/WriteOffOverdraft"
+	Bank_RecoverOverdraft_FullMethodName    = "/evenkeel.v1.Bank/RecoverOverdraft"
+	Bank_CreditAsOf_FullMethodName          = "/evenkeel.v1.Bank/CreditAsOf"
 	Bank_OpenDeposit_FullMethodName         = "/evenkeel.v1.Bank/OpenDeposit"
 	Bank_GetDeposit_FullMethodName          = "/evenkeel.v1.Bank/GetDeposit"
 	Bank_CloseDeposit_FullMethodName        = "/evenkeel.v1.Bank/CloseDeposit"
@@ -48,6 +51,8 @@ const (
 	Bank_ImportLoan_FullMethodName          = "/evenkeel.v1.Bank/ImportLoan"
 	Bank_ImportLoans_FullMethodName         = "/evenkeel.v1.Bank/ImportLoans"
 	Bank_ImportDeposits_FullMethodName      = "/evenkeel.v1.Bank/ImportDeposits"
+	Bank_ImportAccounts_FullMethodName      = "/evenkeel.v1.Bank/ImportAccounts"
+	Bank_ImportCreditLines_FullMethodName   = "/evenkeel.v1.Bank/ImportCreditLines"
 	Bank_OpenInstitution_FullMethodName     = "/evenkeel.v1.Bank/OpenInstitution"
 	Bank_ListInstitutions_FullMethodName    = "/evenkeel.v1.Bank/ListInstitutions"
 	Bank_GetInstitution_FullMethodName      = "/evenkeel.v1.Bank/GetInstitution"
@@ -58,6 +63,7 @@ const (
 	Bank_CloseYear_FullMethodName           = "/evenkeel.v1.Bank/CloseYear"
 	Bank_GetReport_FullMethodName           = "/evenkeel.v1.Bank/GetReport"
 	Bank_GetLoanBook_FullMethodName         = "/evenkeel.v1.Bank/GetLoanBook"
+	Bank_ListPositions_FullMethodName       = "/evenkeel.v1.Bank/ListPositions"
 	Bank_ClaimName_FullMethodName           = "/evenkeel.v1.Bank/ClaimName"
 	Bank_ResolveNames_FullMethodName        = "/evenkeel.v1.Bank/ResolveNames"
 )
@@ -119,8 +125,18 @@ type BankClient interface {
 	// transfers that moved money, as `evenkeel statement` prints them.
 	GetStatement(ctx context.Context, in *GetStatementRequest, opts ...grpc.CallOption) (*GetStatementResponse, error)
 	// Sets or changes the overdraft limit of a current account, or ends it with 0. A repeat answers
-	// `exists`. A limit below the amount in use is refused with `over_limit`.
+	// `exists`. The limit may be below the amount in use, which is then past due. A higher limit is
+	// refused with `in_arrears` while the customer is in arrears on a loan, or has a written-off debt.
 	SetOverdraft(ctx context.Context, in *SetOverdraftRequest, opts ...grpc.CallOption) (*SetOverdraftResponse, error)
+	// Writes off what a current account is overdrawn by, with its interest, and ends its limit. The
+	// customer still owes that amount as a claim off the balance sheet.
+	WriteOffOverdraft(ctx context.Context, in *WriteOffOverdraftRequest, opts ...grpc.CallOption) (*WriteOffResponse, error)
+	// Takes money from the current account for its written-off overdraft, as income from recoveries.
+	RecoverOverdraft(ctx context.Context, in *RecoverOverdraftRequest, opts ...grpc.CallOption) (*RecoverOverdraftResponse, error)
+	// Credits a current or savings account as of an earlier day, or gives a booked credit its value
+	// date. The difference in interest and tax is booked today, so the customer stands as if the money
+	// had come on that day. Each transfer is corrected once, and a repeat answers `exists`.
+	CreditAsOf(ctx context.Context, in *CreditAsOfRequest, opts ...grpc.CallOption) (*CreditAsOfResponse, error)
 	// Opens a savings account, or with `until` a term deposit. Money is then paid into and out of
 	// savings by ordinary transfers. Repeating an interrupted call completes it. A repeat with other
 	// values is refused with `deposit_differs`.
@@ -184,6 +200,11 @@ type BankClient interface {
 	// Imports up to 512 running deposits from another system, with their accrued interest. It checks
 	// all of them before it books any. Repeating an interrupted call completes it.
 	ImportDeposits(ctx context.Context, in *ImportDepositsRequest, opts ...grpc.CallOption) (*ImportDepositsResponse, error)
+	// Imports up to 512 current accounts from another system, with their IBANs, limits, accrued
+	// interest and blocks, as ImportDeposits does deposits. Blocks need `compliance` too.
+	ImportAccounts(ctx context.Context, in *ImportAccountsRequest, opts ...grpc.CallOption) (*ImportAccountsResponse, error)
+	// Imports up to 512 running credit lines from another system, as ImportDeposits does deposits.
+	ImportCreditLines(ctx context.Context, in *ImportCreditLinesRequest, opts ...grpc.CallOption) (*ImportCreditLinesResponse, error)
 	// Opens an institution, or adds product terms and account codes to one, as `evenkeel bank open`
 	// does. It needs `operator`, in addition to the rights of any other write. A repeat changes
 	// nothing.
@@ -212,6 +233,9 @@ type BankClient interface {
 	// Returns the loan portfolio, grouped by days past due. It reads every loan, so a large
 	// institution needs a long deadline.
 	GetLoanBook(ctx context.Context, in *GetLoanBookRequest, opts ...grpc.CallOption) (*GetLoanBookResponse, error)
+	// Lists all current accounts, loans and deposits as of the end of a closed day, in pages. The last
+	// page has their totals beside that day's balance sheet.
+	ListPositions(ctx context.Context, in *ListPositionsRequest, opts ...grpc.CallOption) (*ListPositionsResponse, error)
 	// Permanently assigns an IBAN or account number to an account. The ledger need not be an
 	// institution's.
 	ClaimName(ctx context.Context, in *ClaimNameRequest, opts ...grpc.CallOption) (*ClaimNameResponse, error)
@@ -271,6 +295,36 @@ func (c *bankClient) SetOverdraft(ctx context.Context, in *SetOverdraftRequest, 
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(SetOverdraftResponse)
 	err := c.cc.Invoke(ctx, Bank_SetOverdraft_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *bankClient) WriteOffOverdraft(ctx context.Context, in *WriteOffOverdraftRequest, opts ...grpc.CallOption) (*WriteOffResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(WriteOffResponse)
+	err := c.cc.Invoke(ctx, Bank_WriteOffOverdraft_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *bankClient) RecoverOverdraft(ctx context.Context, in *RecoverOverdraftRequest, opts ...grpc.CallOption) (*RecoverOverdraftResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(RecoverOverdraftResponse)
+	err := c.cc.Invoke(ctx, Bank_RecoverOverdraft_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *bankClient) CreditAsOf(ctx context.Context, in *CreditAsOfRequest, opts ...grpc.CallOption) (*CreditAsOfResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(CreditAsOfResponse)
+	err := c.cc.Invoke(ctx, Bank_CreditAsOf_FullMethodName, in, out, cOpts...)
 	if err != nil {
 		return nil, err
 	}
@@ -517,6 +571,26 @@ func (c *bankClient) ImportDeposits(ctx context.Context, in *ImportDepositsReque
 	return out, nil
 }
 
+func (c *bankClient) ImportAccounts(ctx context.Context, in *ImportAccountsRequest, opts ...grpc.CallOption) (*ImportAccountsResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(ImportAccountsResponse)
+	err := c.cc.Invoke(ctx, Bank_ImportAccounts_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *bankClient) ImportCreditLines(ctx context.Context, in *ImportCreditLinesRequest, opts ...grpc.CallOption) (*ImportCreditLinesResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(ImportCreditLinesResponse)
+	err := c.cc.Invoke(ctx, Bank_ImportCreditLines_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 func (c *bankClient) OpenInstitution(ctx context.Context, in *OpenInstitutionRequest, opts ...grpc.CallOption) (*OpenInstitutionResponse, error) {
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(OpenInstitutionResponse)
@@ -617,6 +691,16 @@ func (c *bankClient) GetLoanBook(ctx context.Context, in *GetLoanBookRequest, op
 	return out, nil
 }
 
+func (c *bankClient) ListPositions(ctx context.Context, in *ListPositionsRequest, opts ...grpc.CallOption) (*ListPositionsResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(ListPositionsResponse)
+	err := c.cc.Invoke(ctx, Bank_ListPositions_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 func (c *bankClient) ClaimName(ctx context.Context, in *ClaimNameRequest, opts ...grpc.CallOption) (*ClaimNameResponse, error) {
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(ClaimNameResponse)
@@ -694,8 +778,18 @@ type BankServer interface {
 	// transfers that moved money, as `evenkeel statement` prints them.
 	GetStatement(context.Context, *GetStatementRequest) (*GetStatementResponse, error)
 	// Sets or changes the overdraft limit of a current account, or ends it with 0. A repeat answers
-	// `exists`. A limit below the amount in use is refused with `over_limit`.
+	// `exists`. The limit may be below the amount in use, which is then past due. A higher limit is
+	// refused with `in_arrears` while the customer is in arrears on a loan, or has a written-off debt.
 	SetOverdraft(context.Context, *SetOverdraftRequest) (*SetOverdraftResponse, error)
+	// Writes off what a current account is overdrawn by, with its interest, and ends its limit. The
+	// customer still owes that amount as a claim off the balance sheet.
+	WriteOffOverdraft(context.Context, *WriteOffOverdraftRequest) (*WriteOffResponse, error)
+	// Takes money from the current account for its written-off overdraft, as income from recoveries.
+	RecoverOverdraft(context.Context, *RecoverOverdraftRequest) (*RecoverOverdraftResponse, error)
+	// Credits a current or savings account as of an earlier day, or gives a booked credit its value
+	// date. The difference in interest and tax is booked today, so the customer stands as if the money
+	// had come on that day. Each transfer is corrected once, and a repeat answers `exists`.
+	CreditAsOf(context.Context, *CreditAsOfRequest) (*CreditAsOfResponse, error)
 	// Opens a savings account, or with `until` a term deposit. Money is then paid into and out of
 	// savings by ordinary transfers. Repeating an interrupted call completes it. A repeat with other
 	// values is refused with `deposit_differs`.
@@ -759,6 +853,11 @@ type BankServer interface {
 	// Imports up to 512 running deposits from another system, with their accrued interest. It checks
 	// all of them before it books any. Repeating an interrupted call completes it.
 	ImportDeposits(context.Context, *ImportDepositsRequest) (*ImportDepositsResponse, error)
+	// Imports up to 512 current accounts from another system, with their IBANs, limits, accrued
+	// interest and blocks, as ImportDeposits does deposits. Blocks need `compliance` too.
+	ImportAccounts(context.Context, *ImportAccountsRequest) (*ImportAccountsResponse, error)
+	// Imports up to 512 running credit lines from another system, as ImportDeposits does deposits.
+	ImportCreditLines(context.Context, *ImportCreditLinesRequest) (*ImportCreditLinesResponse, error)
 	// Opens an institution, or adds product terms and account codes to one, as `evenkeel bank open`
 	// does. It needs `operator`, in addition to the rights of any other write. A repeat changes
 	// nothing.
@@ -787,6 +886,9 @@ type BankServer interface {
 	// Returns the loan portfolio, grouped by days past due. It reads every loan, so a large
 	// institution needs a long deadline.
 	GetLoanBook(context.Context, *GetLoanBookRequest) (*GetLoanBookResponse, error)
+	// Lists all current accounts, loans and deposits as of the end of a closed day, in pages. The last
+	// page has their totals beside that day's balance sheet.
+	ListPositions(context.Context, *ListPositionsRequest) (*ListPositionsResponse, error)
 	// Permanently assigns an IBAN or account number to an account. The ledger need not be an
 	// institution's.
 	ClaimName(context.Context, *ClaimNameRequest) (*ClaimNameResponse, error)
@@ -816,6 +918,15 @@ func (UnimplementedBankServer) GetStatement(context.Context, *GetStatementReques
 }
 func (UnimplementedBankServer) SetOverdraft(context.Context, *SetOverdraftRequest) (*SetOverdraftResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method SetOverdraft not implemented")
+}
+func (UnimplementedBankServer) WriteOffOverdraft(context.Context, *WriteOffOverdraftRequest) (*WriteOffResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method WriteOffOverdraft not implemented")
+}
+func (UnimplementedBankServer) RecoverOverdraft(context.Context, *RecoverOverdraftRequest) (*RecoverOverdraftResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method RecoverOverdraft not implemented")
+}
+func (UnimplementedBankServer) CreditAsOf(context.Context, *CreditAsOfRequest) (*CreditAsOfResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method CreditAsOf not implemented")
 }
 func (UnimplementedBankServer) OpenDeposit(context.Context, *OpenDepositRequest) (*OpenDepositResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method OpenDeposit not implemented")
@@ -889,6 +1000,12 @@ func (UnimplementedBankServer) ImportLoans(context.Context, *ImportLoansRequest)
 func (UnimplementedBankServer) ImportDeposits(context.Context, *ImportDepositsRequest) (*ImportDepositsResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method ImportDeposits not implemented")
 }
+func (UnimplementedBankServer) ImportAccounts(context.Context, *ImportAccountsRequest) (*ImportAccountsResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method ImportAccounts not implemented")
+}
+func (UnimplementedBankServer) ImportCreditLines(context.Context, *ImportCreditLinesRequest) (*ImportCreditLinesResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method ImportCreditLines not implemented")
+}
 func (UnimplementedBankServer) OpenInstitution(context.Context, *OpenInstitutionRequest) (*OpenInstitutionResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method OpenInstitution not implemented")
 }
@@ -918,6 +1035,9 @@ func (UnimplementedBankServer) GetReport(context.Context, *GetReportRequest) (*G
 }
 func (UnimplementedBankServer) GetLoanBook(context.Context, *GetLoanBookRequest) (*GetLoanBookResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method GetLoanBook not implemented")
+}
+func (UnimplementedBankServer) ListPositions(context.Context, *ListPositionsRequest) (*ListPositionsResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method ListPositions not implemented")
 }
 func (UnimplementedBankServer) ClaimName(context.Context, *ClaimNameRequest) (*ClaimNameResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method ClaimName not implemented")
@@ -1032,6 +1152,60 @@ func _Bank_SetOverdraft_Handler(srv interface{}, ctx context.Context, dec func(i
 	}
 	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
 		return srv.(BankServer).SetOverdraft(ctx, req.(*SetOverdraftRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Bank_WriteOffOverdraft_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(WriteOffOverdraftRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(BankServer).WriteOffOverdraft(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Bank_WriteOffOverdraft_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(BankServer).WriteOffOverdraft(ctx, req.(*WriteOffOverdraftRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Bank_RecoverOverdraft_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(RecoverOverdraftRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(BankServer).RecoverOverdraft(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Bank_RecoverOverdraft_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(BankServer).RecoverOverdraft(ctx, req.(*RecoverOverdraftRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Bank_CreditAsOf_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(CreditAsOfRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(BankServer).CreditAsOf(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Bank_CreditAsOf_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(BankServer).CreditAsOf(ctx, req.(*CreditAsOfRequest))
 	}
 	return interceptor(ctx, in, info, handler)
 }
@@ -1468,6 +1642,42 @@ func _Bank_ImportDeposits_Handler(srv interface{}, ctx context.Context, dec func
 	return interceptor(ctx, in, info, handler)
 }
 
+func _Bank_ImportAccounts_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(ImportAccountsRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(BankServer).ImportAccounts(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Bank_ImportAccounts_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(BankServer).ImportAccounts(ctx, req.(*ImportAccountsRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Bank_ImportCreditLines_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(ImportCreditLinesRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(BankServer).ImportCreditLines(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Bank_ImportCreditLines_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(BankServer).ImportCreditLines(ctx, req.(*ImportCreditLinesRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 func _Bank_OpenInstitution_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
 	in := new(OpenInstitutionRequest)
 	if err := dec(in); err != nil {
@@ -1648,6 +1858,24 @@ func _Bank_GetLoanBook_Handler(srv interface{}, ctx context.Context, dec func(in
 	return interceptor(ctx, in, info, handler)
 }
 
+func _Bank_ListPositions_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(ListPositionsRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(BankServer).ListPositions(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Bank_ListPositions_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(BankServer).ListPositions(ctx, req.(*ListPositionsRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 func _Bank_ClaimName_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
 	in := new(ClaimNameRequest)
 	if err := dec(in); err != nil {
@@ -1710,6 +1938,18 @@ var Bank_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "SetOverdraft",
 			Handler:    _Bank_SetOverdraft_Handler,
+		},
+		{
+			MethodName: "WriteOffOverdraft",
+			Handler:    _Bank_WriteOffOverdraft_Handler,
+		},
+		{
+			MethodName: "RecoverOverdraft",
+			Handler:    _Bank_RecoverOverdraft_Handler,
+		},
+		{
+			MethodName: "CreditAsOf",
+			Handler:    _Bank_CreditAsOf_Handler,
 		},
 		{
 			MethodName: "OpenDeposit",
@@ -1808,6 +2048,14 @@ var Bank_ServiceDesc = grpc.ServiceDesc{
 			Handler:    _Bank_ImportDeposits_Handler,
 		},
 		{
+			MethodName: "ImportAccounts",
+			Handler:    _Bank_ImportAccounts_Handler,
+		},
+		{
+			MethodName: "ImportCreditLines",
+			Handler:    _Bank_ImportCreditLines_Handler,
+		},
+		{
 			MethodName: "OpenInstitution",
 			Handler:    _Bank_OpenInstitution_Handler,
 		},
@@ -1846,6 +2094,10 @@ var Bank_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "GetLoanBook",
 			Handler:    _Bank_GetLoanBook_Handler,
+		},
+		{
+			MethodName: "ListPositions",
+			Handler:    _Bank_ListPositions_Handler,
 		},
 		{
 			MethodName: "ClaimName",

@@ -96,3 +96,10 @@ export function noteIn(schema: DescMessage, request: Uint8Array): Note | undefin
 export function dayText(day: number | null | undefined): string {
   return day === null || day === undefined ? '' : formatDay(day);
 }
+
+/** Parses `yes` or `no`. An empty text leaves the question open. */
+export function answerIn(field: string, text: string): boolean | undefined {
+  if (text !== '' && text !== 'yes' && text !== 'no')
+    throw invalid(`${field}: must be yes or no, or be left out`);
+  return text === '' ? undefined : text === 'yes';
+}

@@ -31,6 +31,7 @@ import {
 import { invalid } from '../../core/codec/reader.ts';
 import { dayIn } from './days.ts';
 import {
+  answerIn,
   type BankContext,
   type BankHandlers,
   numberIn,
@@ -205,7 +206,7 @@ function runningDepositIn(request: ImportDepositRequest, prefix: string): Runnin
     accruedFraction: request.accruedFraction,
     principal: optionalNumberIn(`${prefix}principal`, request.principal),
     posted: optionalNumberIn(`${prefix}posted`, request.posted),
-    wasRenewed: request.renewed,
+    wasRenewed: answerIn('renewed', request.renewed),
     ...detailsIn(request, prefix),
   };
 }

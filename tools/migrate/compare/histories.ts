@@ -1,5 +1,4 @@
 import type { Day } from '../../../bank/basics/dates.ts';
-import { lendersOf } from '../../../bank/statements/limits.ts';
 import {
   type AccountTransfer,
   type AccountTransfers,
@@ -10,6 +9,7 @@ import {
   spreadAccountId,
   TransferFlag,
 } from '../../../client/index.ts';
+import { lendersOf } from '../../statements/readable.ts';
 import { type DayEnds, dayOfNumber } from './days.ts';
 
 /** A transfer that changed an account's posted balance. */
