@@ -6,6 +6,7 @@ import {
   type EvenkeelClient,
   id,
   isChainDone,
+  type NewTransfer,
   pending,
   post,
   spreadAccountId,
@@ -13,11 +14,16 @@ import {
 } from '../../client/index.ts';
 import { reopen, sweepAndClose } from '../../docs/recipes/close-account.ts';
 import { book, payoutOf, repaymentOf, split } from '../../docs/recipes/co-lending.ts';
+import {
+  changeDailyLimit,
+  openDailyLimit,
+  payWithinLimit,
+} from '../../docs/recipes/daily-limit.ts';
 import { direct, payOut } from '../../docs/recipes/directed-payment.ts';
 import { authorise, cancel, capture } from '../../docs/recipes/hold-and-capture.ts';
 import { disburse } from '../../docs/recipes/loan-disbursement.ts';
 import { balanceOf, changeLimit, openCurrentAccount } from '../../docs/recipes/overdraft.ts';
-import { REVERSAL, reversalOf, reverse } from '../../docs/recipes/reversal.ts';
+import { REVERSAL, reversalOf, reverse, reverseChain } from '../../docs/recipes/reversal.ts';
 import { payInOrder } from '../../docs/recipes/waterfall.ts';
 import { clientsOf } from '../../live/cluster/clients.ts';
 import { until } from '../../live/until.ts';
@@ -183,6 +189,95 @@ it('transfers of one moment, whose ids follow each other, are reversed one by on
   const found = await client.lookupTransfers(transfers.map((transfer) => transfer.id));
   const reversals = await Promise.all(found.map((transfer) => reverse(client, transfer)));
   expect(reversals.map(({ ok }) => ok)).toEqual([true, true, true, true]);
+});
+
+it('an exchange is reversed whole, once, and only when the customer has the other currency', async () => {
+  const dollars = 840;
+  await client.createLedger({ number: dollars, currency: 'USD', scale: 2 });
+  const [euros, euroPool] = (await openAccounts(2)) as [bigint, bigint];
+  const [own, pool] = [accountId(), accountId()];
+  await client.createAccounts([
+    { id: own, ledger: dollars, code: 1, flags: AccountFlag.debitsMustNotExceedCredits },
+    { id: pool, ledger: dollars, code: 1 },
+  ]);
+  const inDollars = (from: bigint, to: bigint, amount: bigint) => {
+    return {
+      id: id(),
+      debitAccountId: from,
+      creditAccountId: to,
+      amount,
+      ledger: dollars,
+      code: 1,
+    };
+  };
+  const sold = { id: id(), debitAccountId: euros, creditAccountId: euroPool, amount: 100n };
+  const legs = chain([{ ...sold, ledger: LEDGER, code: 1 }, inDollars(pool, own, 110n)]);
+  expect(isChainDone(await client.createTransfers(legs))).toBe(true);
+  const ids = legs.map((leg) => leg.id);
+  expect(await reverse(client, legs[0]!)).toEqual({ ok: false, status: 'in_chain' });
+  for (const wrong of [ids.slice(0, 1), ids.slice(1), ids.toReversed(), [ids[0]!, id()]])
+    expect(await reverseChain(client, wrong)).toEqual({ ok: false, status: 'not_a_chain' });
+
+  await client.transfer(inDollars(own, pool, 1n));
+  expect((await reverseChain(client, ids)).status).toBe('exceeds_credits');
+  expect(await of(euros)).toMatchObject({ debitsPosted: 100n, creditsPosted: 0n });
+
+  await client.transfer(inDollars(pool, own, 1_001n));
+  const results = await Promise.all([1, 2, 3].map(() => reverseChain(client, ids)));
+  expect(results.map(({ status }) => status).sort()).toEqual(['created', 'exists', 'exists']);
+  // The last leg looks like a single transfer, but is not returned a second time.
+  expect((await reverse(client, legs[1]!)).ok).toBe(false);
+  expect(await of(euros)).toMatchObject({ debitsPosted: 100n, creditsPosted: 100n });
+  expect(await of(own)).toMatchObject({ debitsPosted: 111n, creditsPosted: 1_111n });
+});
+
+it('a daily limit holds under concurrency, through changes, voided holds and a late call', async () => {
+  const limits = 9_978;
+  await client.createLedger({ number: limits, currency: 'EUR-LIMIT', scale: 2 });
+  const source = spreadAccountId(211n);
+  await client.createAccounts([
+    { id: source, ledger: limits, code: 211, flags: AccountFlag.spread },
+  ]);
+  const [payer, ...payees] = (await openAccounts(9)) as [bigint, ...bigint[]];
+  const limit = await openDailyLimit(client, payer >> 64n, limits);
+  const change = async (amount: bigint) =>
+    expect((await changeDailyLimit(client, limit, { id: id(), source, amount })).ok).toBe(true);
+  const paymentOf = (amount: bigint, to = payees[0]!) => {
+    return {
+      id: id(),
+      debitAccountId: payer,
+      creditAccountId: to,
+      amount,
+      ledger: LEDGER,
+      code: 1,
+    };
+  };
+  const pays = async (day: number, payment: NewTransfer, useId = id()) =>
+    isChainDone(await payWithinLimit(client, limit, { payment, useId, day }));
+  await change(100_000n);
+  const first = Math.floor(Date.now() / 86_400_000) - 5;
+  for (const day of [first, first + 1]) {
+    const tries = Array.from({ length: 200 }, (_, i) =>
+      pays(day, paymentOf(3_000n, payees[i % 8])),
+    );
+    expect((await Promise.all(tries)).filter(Boolean)).toHaveLength(33);
+  }
+  // Lowering below what was paid, and raising again, frees nothing.
+  await change(-80_000n);
+  expect(await pays(first + 1, paymentOf(1n))).toBe(false);
+  await change(80_000n);
+  expect(await pays(first + 1, paymentOf(1_001n))).toBe(false);
+
+  const [day, hold, useId] = [first + 4, pending(paymentOf(100_000n), 600), id()];
+  expect(await pays(day, hold, useId)).toBe(true);
+  expect(await pays(day, paymentOf(1n))).toBe(false);
+  const voids = (await client.lookupTransfers([useId, hold.id])).map((one) =>
+    voidOf(one, { id: id() }),
+  );
+  expect(isChainDone(await client.createTransfers(chain(voids)))).toBe(true);
+  expect(await pays(day, paymentOf(100_000n))).toBe(true);
+  for (const late of [1, 2]) expect(await pays(day - late, paymentOf(1n))).toBe(false);
+  expect(await of(payer)).toMatchObject({ debitsPosted: 298_000n, debitsPending: 0n });
 });
 
 it('an account is overdrawn down to its limit, which is taken back only as far as it is free', async () => {
