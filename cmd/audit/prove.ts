@@ -5,8 +5,8 @@ import { MisuseError } from '../../tools/terminal/exit.ts';
 import { parseId } from '../../tools/terminal/parse.ts';
 import { timeText } from '../../tools/terminal/time.ts';
 import { onBackup } from '../backup/backup-flags.ts';
-import { type IdentityFlags, identitiesIn, identityOption } from '../backup/key-flags.ts';
 import { type NameFlags, parseAccount, withNameLedger } from '../ledger/account-arg.ts';
+import { type IdentityFlags, identitiesIn, identityOption } from '../options/backup-keys.ts';
 import {
   addNotesFlag,
   businessPeriod,

@@ -11,9 +11,9 @@ import { printOut } from '../../tools/terminal/show.ts';
 import { parsePoint } from '../audit/export/export-flags.ts';
 import { type ChangeFlags, changingLayout, withChange } from '../cluster/change.ts';
 import { unitsLeft, watchCluster } from '../cluster/watch-cluster.ts';
+import { identitiesIn, identityOption } from '../options/backup-keys.ts';
 import { type BackupFlags, onBackup, PLACE_HELP, policyOf, policyOption } from './backup-flags.ts';
 import { keptText } from './bases.ts';
-import { identitiesIn, identityOption } from './key-flags.ts';
 
 interface Flags extends BackupFlags, ChangeFlags {
   readonly before: string;

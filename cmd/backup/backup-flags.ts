@@ -8,7 +8,7 @@ import { misuseOnError } from '../../tools/terminal/exit.ts';
 import { interruptible } from '../../tools/terminal/interrupt.ts';
 import { type ProgressLine, withProgress } from '../../tools/terminal/progress.ts';
 import { parsePoint } from '../audit/export/export-flags.ts';
-import type { IdentityFlags } from './key-flags.ts';
+import type { IdentityFlags } from '../options/backup-keys.ts';
 
 export interface BackupFlags extends IdentityFlags {
   readonly to?: string;

@@ -11,6 +11,12 @@ import { parseWhole } from '../../tools/terminal/parse.ts';
 import { table, toJson } from '../../tools/terminal/show.ts';
 import { auditChunks, withRestarts } from '../cluster/audit-chunks.ts';
 import { withConnection } from '../cluster/connect.ts';
+import {
+  identitiesIn,
+  identityOption,
+  recipientOptions,
+  recipientsIn,
+} from '../options/backup-keys.ts';
 import { addAccessLogs } from './access-logs.ts';
 import {
   onBackup,
@@ -23,7 +29,6 @@ import {
 } from './backup-flags.ts';
 import { addBase, addCopiedBase, type BaseFlags, listObsolete, withBases } from './bases.ts';
 import { confirmCut } from './confirm.ts';
-import { identitiesIn, identityOption, recipientOptions, recipientsIn } from './key-flags.ts';
 
 /**
  * Default `--wait` of `backup`. It is long because the servers first record all acknowledged writes

@@ -16,8 +16,8 @@ import { parsePoint } from '../audit/export/export-flags.ts';
 import { addressesOf } from '../cluster/addresses.ts';
 import { auditChunks, withRestarts } from '../cluster/audit-chunks.ts';
 import type { ConnectionFlags } from '../cluster/connect.ts';
+import { identitiesIn, type RecipientFlags, recipientsIn } from '../options/backup-keys.ts';
 import { type BackupFlags, onBackup, parseCut, policyOf } from './backup-flags.ts';
-import { identitiesIn, type RecipientFlags, recipientsIn } from './key-flags.ts';
 
 export interface BaseFlags extends BackupFlags, RecipientFlags, ConnectionFlags {
   readonly base?: true;

@@ -7,8 +7,8 @@ import {
   identityToRecipient,
 } from 'age-encryption';
 import { afterAll, expect, test } from 'vitest';
+import { identitiesIn, recipientsIn } from '../options/backup-keys.ts';
 import { pointOf } from './backup-flags.ts';
-import { identitiesIn, recipientsIn } from './key-flags.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'evenkeel-keys-'));
 afterAll(() => rmSync(folder, { recursive: true }));

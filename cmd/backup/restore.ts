@@ -13,6 +13,7 @@ import { addValue } from '../../tools/terminal/parse.ts';
 import { toJson } from '../../tools/terminal/show.ts';
 import { DEFAULT_ADMINISTRATOR } from '../init/prompts.ts';
 import { addAdminOrToken, withServices } from '../init/service-flags.ts';
+import { identitiesIn, identityOption } from '../options/backup-keys.ts';
 import {
   type BackupFlags,
   onBackup,
@@ -23,7 +24,6 @@ import {
   policyOption,
   withTo,
 } from './backup-flags.ts';
-import { identitiesIn, identityOption } from './key-flags.ts';
 import { planOnMachines } from './new-cluster.ts';
 
 const NO_POLICY =

@@ -4,8 +4,8 @@ import { ERASED_IDS_MAX } from '../../server/core/limits.ts';
 import { FailedError, MisuseError } from '../../tools/terminal/exit.ts';
 import { addValue, formatId, parseId } from '../../tools/terminal/parse.ts';
 import { toJson } from '../../tools/terminal/show.ts';
-import { identityOption, recipientOptions } from '../backup/key-flags.ts';
 import { type ConnectionFlags, withClient, withConnection } from '../cluster/connect.ts';
+import { identityOption, recipientOptions } from '../options/backup-keys.ts';
 import type { EraseFlags, ErasureOutcome } from './with-backup.ts';
 
 const TEXTS: Readonly<Record<EraseNoteResult['status'], string>> = {

@@ -14,7 +14,7 @@ import {
   identitiesIn,
   type RecipientFlags,
   recipientsIn,
-} from '../backup/key-flags.ts';
+} from '../options/backup-keys.ts';
 
 export interface EraseFlags extends IdentityFlags, RecipientFlags {
   readonly formerCluster?: readonly string[];
