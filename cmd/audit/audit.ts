@@ -4,6 +4,7 @@ import { register as labels } from './labels.ts';
 import { register as policy } from './policy.ts';
 import { register as prove } from './prove.ts';
 import { register as reports } from './reports.ts';
+import { register as retireKey } from './retire-key.ts';
 import { register as rotateKeys } from './rotate-keys.ts';
 import { register as verify } from './verify.ts';
 import { register as witness } from './witness/witness.ts';
@@ -18,4 +19,5 @@ export function register(program: Command): void {
   witness(audit);
   reports(audit);
   rotateKeys(audit);
+  retireKey(audit);
 }

@@ -47,6 +47,11 @@ export const DATA_HELP: Readonly<Record<string, HelpText>> = {
     'Take a role away from a name. This also applies to streams that are already open.',
     'access revoke cert:cards writer',
   ],
+  'access revoke-name': [
+    'lock a name out, as when someone leaves',
+    "Delete all grants of a name, and have every server refuse it, whatever its groups or a server's configuration allow.",
+    'access revoke-name cert:ann',
+  ],
   'access list': [
     'list grants and waiting requests',
     'List all grants, and the requests that are waiting for a second person.',
@@ -75,8 +80,10 @@ export const DATA_HELP: Readonly<Record<string, HelpText>> = {
   ],
   'access log': [
     'read or verify the access log',
-    'List the refused calls, blocks, decisions on loans, and the calls of operators, auditors and administrators, from the access logs of all servers.',
+    'List who did what, from the access logs of all servers: refused calls, blocks, orders to a bank, the calls of operators, auditors and administrators, and the transfers and reads of logged grants.',
     'access log --from 2026-01-31 --who cert:cards',
+    'access log --transfer 100',
+    'access log --customer 7 --backup backups',
     'access log --verify',
   ],
   audit: [
@@ -164,6 +171,11 @@ export const DATA_HELP: Readonly<Record<string, HelpText>> = {
     'switch to new signing keys',
     'Sign the audit logs with the keys from the next line of the secret file. Add that line on every server first, and give auditors the new policy afterwards.',
     'audit rotate-keys',
+  ],
+  'audit retire-key': [
+    'destroy the secrets that no longer sign',
+    "Rewrite the secret files without the secrets that 'audit rotate-keys' has replaced, and check that no server still has them. What they have signed so far still verifies, and nothing later.",
+    'audit retire-key /etc/evenkeel/audit-secret.txt',
   ],
   backup: [
     'back up a running cluster',

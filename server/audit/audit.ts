@@ -21,6 +21,7 @@ import { rotateKeys } from './rotate-keys.ts';
 import { SigningRounds } from './rounds.ts';
 import { SealHeads } from './seal-heads.ts';
 import type { Cosignature, LogHead } from './signing/cosignature.ts';
+import { AuditKeys } from './signing/keys.ts';
 import { AuditThread } from './thread/audit-thread.ts';
 import type { AuditTask, KnownHeads } from './thread/messages.ts';
 import { Repairs } from './thread/repairs.ts';
@@ -46,6 +47,8 @@ const UNIT_STAND_IN_MS = 15_000;
  * behind by more entries than this, callers are redirected to another server.
  */
 const EPOCHS_BEHIND_MAX = 1_000;
+/** Interval at which the secret file is reread, so that a retired key leaves this server's memory. */
+const REREAD_KEYS_MS = 5_000;
 /** A remote server is preferred as cosigner only if it was heard from within this time. */
 const HEARD_MS = 500;
 
@@ -86,6 +89,8 @@ export class Audit {
   readonly thread: AuditThread;
   readonly otherKeys: OtherKeys;
   readonly exports: AuditExports;
+  /** Identifies the keys in this server's secret file, as last read. */
+  keysFingerprint: string;
   readonly #core: Core;
   readonly #place: LogsLocation;
   readonly #log: LogLine;
@@ -97,6 +102,7 @@ export class Audit {
   readonly #heads: SealHeads;
   readonly #calls: AuditCalls;
   readonly #sealTimer: NodeJS.Timeout;
+  readonly #keysTimer = setInterval(() => void this.rereadKeys(), REREAD_KEYS_MS).unref();
   /**
    * By unit: the Raft index that its database had reached when the audit thread was last notified.
    */
@@ -130,6 +136,7 @@ export class Audit {
     this.#log = log;
     this.#lagMax = limits.auditLagMax;
     this.#ledgers = new LedgersFile(dataDir, log);
+    this.keysFingerprint = AuditKeys.read(secretFile).fingerprint;
     this.#place = { clusterId, units, spareUnits: config.spareUnits, dataDir, secretFile };
     const task = {
       ...this.#place,
@@ -339,11 +346,17 @@ export class Audit {
     return { ...(await this.thread.ask('knownHeads', epochs)), hasNews: this.#hasUnsealed };
   }
 
+  /** Rereads the secret file. If it is unreadable, the keys stay as they are, and `status` shows a difference. */
+  async rereadKeys(): Promise<void> {
+    this.keysFingerprint = await this.thread.ask('rereadKeys', null).catch(() => 'unreadable');
+  }
+
   /**
    * Stops the background audit work, but not running exports, which their callers close. Once it
    * resolves, the audit thread no longer reads the units' databases.
    */
   async close(): Promise<void> {
+    clearInterval(this.#keysTimer);
     clearInterval(this.#sealTimer);
     this.#missed.close();
     this.#heads.close();

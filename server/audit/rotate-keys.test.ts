@@ -9,6 +9,9 @@ const keysOf = (...lines: string[]): ServerKeys => ({
   cosignerKey: 'k',
   logKeys: lines,
   generations: lines.length,
+  retiredKeys: [],
+  signingGeneration: 0,
+  checkpointSizes: [],
 });
 
 /**

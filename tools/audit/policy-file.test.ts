@@ -12,6 +12,9 @@ const server = (serverId: number, zone: string) => ({
   cosignerKey: key(`s${serverId}`, KEY_TYPE.cosignature, serverId),
   logKeys: [key('evenkeel/c/epochs', KEY_TYPE.ed25519, 100)],
   generations: 1,
+  retiredKeys: [],
+  signingGeneration: 0,
+  checkpointSizes: [],
 });
 
 it("requires two zones, however many servers each has, and keeps servers that don't respond", () => {
@@ -44,6 +47,9 @@ const keysAt = (address: string) => ({
   cosignerKey: `key-${address}`,
   logKeys: ['log'],
   generations: 1,
+  retiredKeys: [],
+  signingGeneration: 0,
+  checkpointSizes: [],
 });
 
 it('takes the zone of a server from the registry, not from the server', async () => {

@@ -48,8 +48,18 @@ export function policyText(servers: readonly ServerKeys[], previous: string): st
   const names = [...witnesses.keys()].sort();
   const zones = [...new Set(names.map((name) => witnesses.get(name)!.zone))];
   const logs = new Set(servers.flatMap(({ logKeys }) => logKeys));
+  // A key is retired as soon as one server says so, and the smallest size counts.
+  const retired = Map.groupBy(
+    servers.flatMap(({ retiredKeys }) => retiredKeys),
+    ({ key }) => key,
+  );
+  const lineOf = (key: string): string => {
+    const sizes = retired.get(key)?.map(({ lastSize }) => Number(lastSize));
+    // As a comment, it makes other readers of this format distrust the key altogether.
+    return sizes === undefined ? `log ${key}` : `# retired ${key} ${Math.min(...sizes)}`;
+  };
   const lines = [
-    ...[...logs].map((key) => `log ${key}`),
+    ...[...logs].map(lineOf),
     ...names.map((name) => `witness ${name} ${witnesses.get(name)!.key}`),
     ...zones.map((zone) => {
       const members = names.filter((name) => witnesses.get(name)!.zone === zone);

@@ -1,5 +1,6 @@
 import { hash } from 'node:crypto';
 import {
+  countsAt,
   type Policy,
   parseCheckpoint,
   parseNote,
@@ -138,6 +139,8 @@ export class BackupCut {
       const keys = logs.filter(({ name }) => name === bundleName(this.about.cluster));
       const signers = await signersOf(parseNote(this.texts.manifest), keys);
       if (signers.size === 0) throw new Error(`none of the keys has signed ${CutFile.manifest}`);
+      if (![...signers].some((key) => countsAt(key, this.about.epoch)))
+        throw new Error(`${CutFile.manifest} is signed by a key that was retired before this cut`);
     });
   }
 }

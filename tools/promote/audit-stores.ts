@@ -4,7 +4,6 @@
 // after any restart.
 import { existsSync } from 'node:fs';
 import Sqlite, { type Database } from 'better-sqlite3';
-import { formatVerifierKey } from '../../ledger/audit/key.ts';
 import {
   EPOCHS_LOG,
   isOfOtherSecret,
@@ -18,7 +17,7 @@ import { openUntouched } from '../../server/books/file/untouched.ts';
 import { EvenkeelError } from '../../server/core/error.ts';
 
 export function firstKeyOf(keys: AuditKeys, clusterId: string, log: number): string {
-  return formatVerifierKey(keys.logKey(originOf(clusterId, log), 0));
+  return keys.verifierKey(originOf(clusterId, log), 0);
 }
 
 /**

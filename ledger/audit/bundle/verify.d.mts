@@ -132,6 +132,8 @@ export interface Policy {
   readonly witnesses: ReadonlyMap<string, NoteKey>;
 }
 export function parsePolicy(bytes: Uint8Array): Policy;
+/** Whether a key's signature counts for a log of this size. That of a retired key doesn't for a later one. */
+export function countsAt(key: NoteKey, size: number): boolean;
 export function isQuorum(signers: ReadonlySet<NoteKey>, policy: Policy): boolean;
 /** Checks a checkpoint's signature and the policy's quorum, and returns the cosigners' names. */
 export function verifyCheckpoint(checkpoint: SignedCheckpoint, policy: Policy): Promise<string[]>;

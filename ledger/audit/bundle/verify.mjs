@@ -49,6 +49,7 @@ const REASONS = {
   log_root: 'the records are not those of the log: one was changed, left out, added or moved',
   log_shrank: 'the log was longer before',
   log_unknown: 'the policy has no key of this log',
+  key_retired: 'it is signed by a key that was retired before it was made',
   logs_unlisted:
     "your list of witnesses has no 'log' line, so a witness may cosign these books under another name too",
   malformed: 'the data is not in any format that Evenkeel writes',
@@ -569,6 +570,10 @@ export function parsePolicy(bytes) {
   };
   for (const line of keptText(bytes).split('\n')) {
     const [word, name, ...rest] = line.split(/[ \t]+/).filter((part) => part !== '');
+    // A retired key counts only while its log has at most the given size.
+    const [, retired, lastSize] = /^# retired (\S+) (\d{1,15})\s*$/.exec(line) ?? [];
+    if (retired !== undefined)
+      policy.logs.push({ ...newKey(retired, LOG_KEY), lastSize: Number(lastSize) });
     if (word === undefined || word.startsWith('#')) continue;
     must(name !== undefined && read(word, name, rest), 'policy_form', line.slice(0, 80));
   }
@@ -576,17 +581,27 @@ export function parsePolicy(bytes) {
   return policy;
 }
 
+/** Whether a key's signature counts for a log of this size. That of a retired key doesn't for a later one. */
+export function countsAt({ lastSize = Infinity }, size) {
+  return size <= lastSize;
+}
+
 /**
  * Checks that a checkpoint is signed by its log and cosigned by the policy's quorum. Returns the
  * cosigners' names in the policy.
  */
-export async function verifyCheckpoint({ origin, note }, policy) {
+export async function verifyCheckpoint({ origin, size, note }, policy) {
   const logs = policy.logs.filter(({ name }) => name === origin);
   must(logs.length > 0, 'log_unknown', origin);
   const signers = await signersOf(note, [...logs, ...policy.witnesses.values()]);
   must(
     logs.some((key) => signers.has(key)),
     'signature_missing',
+    origin,
+  );
+  must(
+    logs.some((key) => signers.has(key) && countsAt(key, size)),
+    'key_retired',
     origin,
   );
   must(isQuorum(signers, policy), 'quorum_missing', policy.quorum);
@@ -1260,14 +1275,18 @@ async function checkFiles(files, manifest) {
   for (const path of files.sizes.keys()) must(listed.has(path), 'file_unlisted', path);
 }
 
-async function checkManifest({ cluster }, manifest, policy) {
+async function checkManifest({ cluster }, files, policy) {
+  const manifest = parseNote(await readText(files, 'MANIFEST'));
   const name = `evenkeel/${cluster}/bundle`;
   must(manifest.text.startsWith(`${name}\n`), 'log_foreign', manifest.text.split('\n', 1)[0]);
   const keys = policy.logs.filter((key) => key.name === name);
   must(keys.length > 0, 'log_unknown', name);
   // Further signatures would be bytes that nothing authenticates.
-  const isSigned = manifest.signatures.length === 1 && (await signersOf(manifest, keys)).size === 1;
-  must(isSigned, 'manifest_signature');
+  const signers = manifest.signatures.length === 1 ? [...(await signersOf(manifest, keys))] : [];
+  must(signers.length === 1, 'manifest_signature');
+  if (signers[0].lastSize === undefined) return;
+  const { size } = parseCheckpoint(await readText(files, 'epochs/checkpoint'));
+  must(countsAt(signers[0], size), 'key_retired', name);
 }
 
 /**
@@ -3519,7 +3538,7 @@ export async function verifyBundle(bundle, options = {}) {
   const known = await claims.check('bundle', 'signature', async () => {
     const info = parseInfo(await readText(files, 'bundle.json'));
     const keys = parsePolicy(policy ?? (await readText(files, 'policy')));
-    await checkManifest(info, parseNote(await readText(files, 'MANIFEST')), keys);
+    await checkManifest(info, files, keys);
     return [`evenkeel/${info.cluster}/bundle`, { info, keys }];
   });
   if (known === undefined) return end();

@@ -10,7 +10,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file evenkeel/v1/audit.proto.
  */
 export const file_evenkeel_v1_audit: GenFile = /*@__PURE__*/
-  fileDesc("ChdldmVua2VlbC92MS9hdWRpdC5wcm90bxILZXZlbmtlZWwudjEiIwoUR2V0Q2hlY2twb2ludFJlcXVlc3QSCwoDbG9nGAEgASgNIiUKFUdldENoZWNrcG9pbnRSZXNwb25zZRIMCgRub3RlGAEgASgJIhUKE0dldEF1ZGl0S2V5c1JlcXVlc3QipQEKFEdldEF1ZGl0S2V5c1Jlc3BvbnNlEhIKCmNsdXN0ZXJfaWQYASABKAkSEQoJc2VydmVyX2lkGAIgASgNEgwKBHpvbmUYAyABKAkSFAoMY29zaWduZXJfa2V5GAQgASgJEhAKCGxvZ19rZXlzGAUgAygJEhMKC2dlbmVyYXRpb25zGAYgASgNEhsKE290aGVyX2Nvc2lnbmVyX2tleXMYByADKAkiHAoLU2VhbFJlcXVlc3QSDQoFZXBvY2gYASABKA0iHQoMU2VhbFJlc3BvbnNlEg0KBWVwb2NoGAEgASgNItACCg1FeHBvcnRSZXF1ZXN0Eg0KA2FsbBgBIAEoCEgAEhAKBmxlZGdlchgCIAEoDUgAEhEKB2FjY291bnQYAyABKAxIABIRCgdiYWxhbmNlGAQgASgMSAASFwoNdHJpYWxfYmFsYW5jZRgFIAEoCEgAEhIKCHRyYW5zZmVyGAYgASgMSAASFQoLY29uc2lzdGVuY3kYByABKAhIABImCgRmcm9tGAggASgLMhguZXZlbmtlZWwudjEuRXhwb3J0UG9pbnQSJAoCdG8YCSABKAsyGC5ldmVua2VlbC52MS5FeHBvcnRQb2ludBINCgVzaW5jZRgKIAMoCRINCgVub3RlcxgLIAEoCBIsCghhcmNoaXZlZBgMIAMoCzIaLmV2ZW5rZWVsLnYxLkFyY2hpdmVkRW50cnkSEQoJZnJvbnRpZXJzGA0gASgIQgcKBXNjb3BlIkgKDUFyY2hpdmVkRW50cnkSDAoEdW5pdBgBIAEoDRIMCgRsZWFmGAIgASgEEg0KBWVudHJ5GAMgASgMEgwKBHRpbGUYBCABKAwiPAoLRXhwb3J0UG9pbnQSDwoFZXBvY2gYASABKA1IABITCgl0aW1lc3RhbXAYAiABKAZIAEIHCgVwb2ludCIvCg5FeHBvcnRSZXNwb25zZRIMCgRwYXRoGAEgASgJEg8KB2NvbnRlbnQYAiABKAwiZgoNQmFja3VwUmVxdWVzdBISCgpjbHVzdGVyX2lkGAEgASgJEhIKCmZyb21fZXBvY2gYAiABKA0SFgoNd2l0aF9zZXR0aW5ncxjpByABKAgSFQoMd2lsbF9jb25maXJtGOoHIAEoCCInChRDb25maXJtQmFja3VwUmVxdWVzdBIPCgd0aW1lX21zGAEgASgEIhcKFUNvbmZpcm1CYWNrdXBSZXNwb25zZSIzChFFeHBvcnRVbml0UmVxdWVzdBIMCgR1bml0GAEgASgNEhAKCHF1ZXN0aW9uGAIgASgMIhMKEVJvdGF0ZUtleXNSZXF1ZXN0IigKElJvdGF0ZUtleXNSZXNwb25zZRISCgpnZW5lcmF0aW9uGAEgASgNIjIKB0xvZ0hlYWQSCwoDbG9nGAEgASgNEgwKBHNpemUYAiABKAQSDAoEcm9vdBgDIAEoDCI0Cg1Db3NpZ25SZXF1ZXN0EiMKBWhlYWRzGAEgAygLMhQuZXZlbmtlZWwudjEuTG9nSGVhZCJACg5Db3NpZ25SZXNwb25zZRIuCgxjb3NpZ25hdHVyZXMYASADKAsyGC5ldmVua2VlbC52MS5Db3NpZ25hdHVyZSJOCgtDb3NpZ25hdHVyZRIMCgRsaW5lGAEgASgJEg8KB2RpZmZlcnMYAiABKAgSCwoDa2V5GAMgASgJEhMKC3NpZ25lZF9zaXplGAQgASgEIiUKE0dldFNlYWxIZWFkc1JlcXVlc3QSDgoGZXBvY2hzGAEgAygNIk4KFEdldFNlYWxIZWFkc1Jlc3BvbnNlEg8KB2VudHJpZXMYASADKAwSEwoLZ2VuZXJhdGlvbnMYAiADKA0SEAoIaGFzX25ld3MYAyABKAgiJwoWS2VlcENoZWNrcG9pbnRzUmVxdWVzdBINCgVub3RlcxgBIAMoCSIZChdLZWVwQ2hlY2twb2ludHNSZXNwb25zZTLlBgoFQXVkaXQSVgoNR2V0Q2hlY2twb2ludBIhLmV2ZW5rZWVsLnYxLkdldENoZWNrcG9pbnRSZXF1ZXN0GiIuZXZlbmtlZWwudjEuR2V0Q2hlY2twb2ludFJlc3BvbnNlElMKDEdldEF1ZGl0S2V5cxIgLmV2ZW5rZWVsLnYxLkdldEF1ZGl0S2V5c1JlcXVlc3QaIS5ldmVua2VlbC52MS5HZXRBdWRpdEtleXNSZXNwb25zZRI7CgRTZWFsEhguZXZlbmtlZWwudjEuU2VhbFJlcXVlc3QaGS5ldmVua2VlbC52MS5TZWFsUmVzcG9uc2USQwoGRXhwb3J0EhouZXZlbmtlZWwudjEuRXhwb3J0UmVxdWVzdBobLmV2ZW5rZWVsLnYxLkV4cG9ydFJlc3BvbnNlMAESQwoGQmFja3VwEhouZXZlbmtlZWwudjEuQmFja3VwUmVxdWVzdBobLmV2ZW5rZWVsLnYxLkV4cG9ydFJlc3BvbnNlMAESVgoNQ29uZmlybUJhY2t1cBIhLmV2ZW5rZWVsLnYxLkNvbmZpcm1CYWNrdXBSZXF1ZXN0GiIuZXZlbmtlZWwudjEuQ29uZmlybUJhY2t1cFJlc3BvbnNlEksKCkV4cG9ydFVuaXQSHi5ldmVua2VlbC52MS5FeHBvcnRVbml0UmVxdWVzdBobLmV2ZW5rZWVsLnYxLkV4cG9ydFJlc3BvbnNlMAESTQoKUm90YXRlS2V5cxIeLmV2ZW5rZWVsLnYxLlJvdGF0ZUtleXNSZXF1ZXN0Gh8uZXZlbmtlZWwudjEuUm90YXRlS2V5c1Jlc3BvbnNlEkEKBkNvc2lnbhIaLmV2ZW5rZWVsLnYxLkNvc2lnblJlcXVlc3QaGy5ldmVua2VlbC52MS5Db3NpZ25SZXNwb25zZRJTCgxHZXRTZWFsSGVhZHMSIC5ldmVua2VlbC52MS5HZXRTZWFsSGVhZHNSZXF1ZXN0GiEuZXZlbmtlZWwudjEuR2V0U2VhbEhlYWRzUmVzcG9uc2USXAoPS2VlcENoZWNrcG9pbnRzEiMuZXZlbmtlZWwudjEuS2VlcENoZWNrcG9pbnRzUmVxdWVzdBokLmV2ZW5rZWVsLnYxLktlZXBDaGVja3BvaW50c1Jlc3BvbnNlQjMKC2V2ZW5rZWVsLnYxQgpBdWRpdFByb3RvUAFaFmV2ZW5rZWVsL3YxO2V2ZW5rZWVsdjFiBnByb3RvMw");
+  fileDesc("ChdldmVua2VlbC92MS9hdWRpdC5wcm90bxILZXZlbmtlZWwudjEiIwoUR2V0Q2hlY2twb2ludFJlcXVlc3QSCwoDbG9nGAEgASgNIiUKFUdldENoZWNrcG9pbnRSZXNwb25zZRIMCgRub3RlGAEgASgJIhUKE0dldEF1ZGl0S2V5c1JlcXVlc3QiigIKFEdldEF1ZGl0S2V5c1Jlc3BvbnNlEhIKCmNsdXN0ZXJfaWQYASABKAkSEQoJc2VydmVyX2lkGAIgASgNEgwKBHpvbmUYAyABKAkSFAoMY29zaWduZXJfa2V5GAQgASgJEhAKCGxvZ19rZXlzGAUgAygJEhMKC2dlbmVyYXRpb25zGAYgASgNEhsKE290aGVyX2Nvc2lnbmVyX2tleXMYByADKAkSLQoMcmV0aXJlZF9rZXlzGAggAygLMhcuZXZlbmtlZWwudjEuUmV0aXJlZEtleRIaChJzaWduaW5nX2dlbmVyYXRpb24YCSABKA0SGAoQY2hlY2twb2ludF9zaXplcxgKIAMoBCIsCgpSZXRpcmVkS2V5EgsKA2tleRgBIAEoCRIRCglsYXN0X3NpemUYAiABKAQiHAoLU2VhbFJlcXVlc3QSDQoFZXBvY2gYASABKA0iHQoMU2VhbFJlc3BvbnNlEg0KBWVwb2NoGAEgASgNItACCg1FeHBvcnRSZXF1ZXN0Eg0KA2FsbBgBIAEoCEgAEhAKBmxlZGdlchgCIAEoDUgAEhEKB2FjY291bnQYAyABKAxIABIRCgdiYWxhbmNlGAQgASgMSAASFwoNdHJpYWxfYmFsYW5jZRgFIAEoCEgAEhIKCHRyYW5zZmVyGAYgASgMSAASFQoLY29uc2lzdGVuY3kYByABKAhIABImCgRmcm9tGAggASgLMhguZXZlbmtlZWwudjEuRXhwb3J0UG9pbnQSJAoCdG8YCSABKAsyGC5ldmVua2VlbC52MS5FeHBvcnRQb2ludBINCgVzaW5jZRgKIAMoCRINCgVub3RlcxgLIAEoCBIsCghhcmNoaXZlZBgMIAMoCzIaLmV2ZW5rZWVsLnYxLkFyY2hpdmVkRW50cnkSEQoJZnJvbnRpZXJzGA0gASgIQgcKBXNjb3BlIkgKDUFyY2hpdmVkRW50cnkSDAoEdW5pdBgBIAEoDRIMCgRsZWFmGAIgASgEEg0KBWVudHJ5GAMgASgMEgwKBHRpbGUYBCABKAwiPAoLRXhwb3J0UG9pbnQSDwoFZXBvY2gYASABKA1IABITCgl0aW1lc3RhbXAYAiABKAZIAEIHCgVwb2ludCIvCg5FeHBvcnRSZXNwb25zZRIMCgRwYXRoGAEgASgJEg8KB2NvbnRlbnQYAiABKAwiZgoNQmFja3VwUmVxdWVzdBISCgpjbHVzdGVyX2lkGAEgASgJEhIKCmZyb21fZXBvY2gYAiABKA0SFgoNd2l0aF9zZXR0aW5ncxjpByABKAgSFQoMd2lsbF9jb25maXJtGOoHIAEoCCInChRDb25maXJtQmFja3VwUmVxdWVzdBIPCgd0aW1lX21zGAEgASgEIhcKFUNvbmZpcm1CYWNrdXBSZXNwb25zZSIzChFFeHBvcnRVbml0UmVxdWVzdBIMCgR1bml0GAEgASgNEhAKCHF1ZXN0aW9uGAIgASgMIhMKEVJvdGF0ZUtleXNSZXF1ZXN0IigKElJvdGF0ZUtleXNSZXNwb25zZRISCgpnZW5lcmF0aW9uGAEgASgNIjIKB0xvZ0hlYWQSCwoDbG9nGAEgASgNEgwKBHNpemUYAiABKAQSDAoEcm9vdBgDIAEoDCI0Cg1Db3NpZ25SZXF1ZXN0EiMKBWhlYWRzGAEgAygLMhQuZXZlbmtlZWwudjEuTG9nSGVhZCJACg5Db3NpZ25SZXNwb25zZRIuCgxjb3NpZ25hdHVyZXMYASADKAsyGC5ldmVua2VlbC52MS5Db3NpZ25hdHVyZSJOCgtDb3NpZ25hdHVyZRIMCgRsaW5lGAEgASgJEg8KB2RpZmZlcnMYAiABKAgSCwoDa2V5GAMgASgJEhMKC3NpZ25lZF9zaXplGAQgASgEIiUKE0dldFNlYWxIZWFkc1JlcXVlc3QSDgoGZXBvY2hzGAEgAygNIk4KFEdldFNlYWxIZWFkc1Jlc3BvbnNlEg8KB2VudHJpZXMYASADKAwSEwoLZ2VuZXJhdGlvbnMYAiADKA0SEAoIaGFzX25ld3MYAyABKAgiJwoWS2VlcENoZWNrcG9pbnRzUmVxdWVzdBINCgVub3RlcxgBIAMoCSIZChdLZWVwQ2hlY2twb2ludHNSZXNwb25zZTLlBgoFQXVkaXQSVgoNR2V0Q2hlY2twb2ludBIhLmV2ZW5rZWVsLnYxLkdldENoZWNrcG9pbnRSZXF1ZXN0GiIuZXZlbmtlZWwudjEuR2V0Q2hlY2twb2ludFJlc3BvbnNlElMKDEdldEF1ZGl0S2V5cxIgLmV2ZW5rZWVsLnYxLkdldEF1ZGl0S2V5c1JlcXVlc3QaIS5ldmVua2VlbC52MS5HZXRBdWRpdEtleXNSZXNwb25zZRI7CgRTZWFsEhguZXZlbmtlZWwudjEuU2VhbFJlcXVlc3QaGS5ldmVua2VlbC52MS5TZWFsUmVzcG9uc2USQwoGRXhwb3J0EhouZXZlbmtlZWwudjEuRXhwb3J0UmVxdWVzdBobLmV2ZW5rZWVsLnYxLkV4cG9ydFJlc3BvbnNlMAESQwoGQmFja3VwEhouZXZlbmtlZWwudjEuQmFja3VwUmVxdWVzdBobLmV2ZW5rZWVsLnYxLkV4cG9ydFJlc3BvbnNlMAESVgoNQ29uZmlybUJhY2t1cBIhLmV2ZW5rZWVsLnYxLkNvbmZpcm1CYWNrdXBSZXF1ZXN0GiIuZXZlbmtlZWwudjEuQ29uZmlybUJhY2t1cFJlc3BvbnNlEksKCkV4cG9ydFVuaXQSHi5ldmVua2VlbC52MS5FeHBvcnRVbml0UmVxdWVzdBobLmV2ZW5rZWVsLnYxLkV4cG9ydFJlc3BvbnNlMAESTQoKUm90YXRlS2V5cxIeLmV2ZW5rZWVsLnYxLlJvdGF0ZUtleXNSZXF1ZXN0Gh8uZXZlbmtlZWwudjEuUm90YXRlS2V5c1Jlc3BvbnNlEkEKBkNvc2lnbhIaLmV2ZW5rZWVsLnYxLkNvc2lnblJlcXVlc3QaGy5ldmVua2VlbC52MS5Db3NpZ25SZXNwb25zZRJTCgxHZXRTZWFsSGVhZHMSIC5ldmVua2VlbC52MS5HZXRTZWFsSGVhZHNSZXF1ZXN0GiEuZXZlbmtlZWwudjEuR2V0U2VhbEhlYWRzUmVzcG9uc2USXAoPS2VlcENoZWNrcG9pbnRzEiMuZXZlbmtlZWwudjEuS2VlcENoZWNrcG9pbnRzUmVxdWVzdBokLmV2ZW5rZWVsLnYxLktlZXBDaGVja3BvaW50c1Jlc3BvbnNlQjMKC2V2ZW5rZWVsLnYxQgpBdWRpdFByb3RvUAFaFmV2ZW5rZWVsL3YxO2V2ZW5rZWVsdjFiBnByb3RvMw");
 
 /**
  * @generated from message evenkeel.v1.GetCheckpointRequest
@@ -108,6 +108,27 @@ export type GetAuditKeysResponse = Message<"evenkeel.v1.GetAuditKeysResponse"> &
    * @generated from field: repeated string other_cosigner_keys = 7;
    */
   otherCosignerKeys: string[];
+
+  /**
+   * Those of `log_keys` whose secret the answering server no longer has.
+   *
+   * @generated from field: repeated evenkeel.v1.RetiredKey retired_keys = 8;
+   */
+  retiredKeys: RetiredKey[];
+
+  /**
+   * The oldest key generation that still signs some unit's log. 0 while the server doesn't know all units'.
+   *
+   * @generated from field: uint32 signing_generation = 9;
+   */
+  signingGeneration: number;
+
+  /**
+   * The size of each log's newest checkpoint on the answering server, log 0 first. 0 for a log that it lacks.
+   *
+   * @generated from field: repeated uint64 checkpoint_sizes = 10;
+   */
+  checkpointSizes: bigint[];
 };
 
 /**
@@ -116,6 +137,32 @@ export type GetAuditKeysResponse = Message<"evenkeel.v1.GetAuditKeysResponse"> &
  */
 export const GetAuditKeysResponseSchema: GenMessage<GetAuditKeysResponse> = /*@__PURE__*/
   messageDesc(file_evenkeel_v1_audit, 3);
+
+/**
+ * @generated from message evenkeel.v1.RetiredKey
+ */
+export type RetiredKey = Message<"evenkeel.v1.RetiredKey"> & {
+  /**
+   * The public key, as a C2SP vkey.
+   *
+   * @generated from field: string key = 1;
+   */
+  key: string;
+
+  /**
+   * The largest size of its log for which its signature counts. For the key of bundles, that is log 0.
+   *
+   * @generated from field: uint64 last_size = 2;
+   */
+  lastSize: bigint;
+};
+
+/**
+ * Describes the message evenkeel.v1.RetiredKey.
+ * Use `create(RetiredKeySchema)` to create a new message.
+ */
+export const RetiredKeySchema: GenMessage<RetiredKey> = /*@__PURE__*/
+  messageDesc(file_evenkeel_v1_audit, 4);
 
 /**
  * @generated from message evenkeel.v1.SealRequest
@@ -134,7 +181,7 @@ export type SealRequest = Message<"evenkeel.v1.SealRequest"> & {
  * Use `create(SealRequestSchema)` to create a new message.
  */
 export const SealRequestSchema: GenMessage<SealRequest> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_audit, 4);
+  messageDesc(file_evenkeel_v1_audit, 5);
 
 /**
  * @generated from message evenkeel.v1.SealResponse
@@ -151,7 +198,7 @@ export type SealResponse = Message<"evenkeel.v1.SealResponse"> & {
  * Use `create(SealResponseSchema)` to create a new message.
  */
 export const SealResponseSchema: GenMessage<SealResponse> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_audit, 5);
+  messageDesc(file_evenkeel_v1_audit, 6);
 
 /**
  * @generated from message evenkeel.v1.ExportRequest
@@ -273,7 +320,7 @@ export type ExportRequest = Message<"evenkeel.v1.ExportRequest"> & {
  * Use `create(ExportRequestSchema)` to create a new message.
  */
 export const ExportRequestSchema: GenMessage<ExportRequest> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_audit, 6);
+  messageDesc(file_evenkeel_v1_audit, 7);
 
 /**
  * @generated from message evenkeel.v1.ArchivedEntry
@@ -312,7 +359,7 @@ export type ArchivedEntry = Message<"evenkeel.v1.ArchivedEntry"> & {
  * Use `create(ArchivedEntrySchema)` to create a new message.
  */
 export const ArchivedEntrySchema: GenMessage<ArchivedEntry> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_audit, 7);
+  messageDesc(file_evenkeel_v1_audit, 8);
 
 /**
  * @generated from message evenkeel.v1.ExportPoint
@@ -344,7 +391,7 @@ export type ExportPoint = Message<"evenkeel.v1.ExportPoint"> & {
  * Use `create(ExportPointSchema)` to create a new message.
  */
 export const ExportPointSchema: GenMessage<ExportPoint> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_audit, 8);
+  messageDesc(file_evenkeel_v1_audit, 9);
 
 /**
  * The next chunk of a file. A file may be empty, and chunks of different files may alternate. The
@@ -369,7 +416,7 @@ export type ExportResponse = Message<"evenkeel.v1.ExportResponse"> & {
  * Use `create(ExportResponseSchema)` to create a new message.
  */
 export const ExportResponseSchema: GenMessage<ExportResponse> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_audit, 9);
+  messageDesc(file_evenkeel_v1_audit, 10);
 
 /**
  * Asks for the next increment (cut) of a backup. `cluster_id` and `from_epoch` are left out for the
@@ -415,7 +462,7 @@ export type BackupRequest = Message<"evenkeel.v1.BackupRequest"> & {
  * Use `create(BackupRequestSchema)` to create a new message.
  */
 export const BackupRequestSchema: GenMessage<BackupRequest> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_audit, 10);
+  messageDesc(file_evenkeel_v1_audit, 11);
 
 /**
  * @generated from message evenkeel.v1.ConfirmBackupRequest
@@ -434,7 +481,7 @@ export type ConfirmBackupRequest = Message<"evenkeel.v1.ConfirmBackupRequest"> &
  * Use `create(ConfirmBackupRequestSchema)` to create a new message.
  */
 export const ConfirmBackupRequestSchema: GenMessage<ConfirmBackupRequest> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_audit, 11);
+  messageDesc(file_evenkeel_v1_audit, 12);
 
 /**
  * @generated from message evenkeel.v1.ConfirmBackupResponse
@@ -447,7 +494,7 @@ export type ConfirmBackupResponse = Message<"evenkeel.v1.ConfirmBackupResponse">
  * Use `create(ConfirmBackupResponseSchema)` to create a new message.
  */
 export const ConfirmBackupResponseSchema: GenMessage<ConfirmBackupResponse> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_audit, 12);
+  messageDesc(file_evenkeel_v1_audit, 13);
 
 /**
  * @generated from message evenkeel.v1.ExportUnitRequest
@@ -472,7 +519,7 @@ export type ExportUnitRequest = Message<"evenkeel.v1.ExportUnitRequest"> & {
  * Use `create(ExportUnitRequestSchema)` to create a new message.
  */
 export const ExportUnitRequestSchema: GenMessage<ExportUnitRequest> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_audit, 13);
+  messageDesc(file_evenkeel_v1_audit, 14);
 
 /**
  * @generated from message evenkeel.v1.RotateKeysRequest
@@ -485,7 +532,7 @@ export type RotateKeysRequest = Message<"evenkeel.v1.RotateKeysRequest"> & {
  * Use `create(RotateKeysRequestSchema)` to create a new message.
  */
 export const RotateKeysRequestSchema: GenMessage<RotateKeysRequest> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_audit, 14);
+  messageDesc(file_evenkeel_v1_audit, 15);
 
 /**
  * @generated from message evenkeel.v1.RotateKeysResponse
@@ -504,7 +551,7 @@ export type RotateKeysResponse = Message<"evenkeel.v1.RotateKeysResponse"> & {
  * Use `create(RotateKeysResponseSchema)` to create a new message.
  */
 export const RotateKeysResponseSchema: GenMessage<RotateKeysResponse> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_audit, 15);
+  messageDesc(file_evenkeel_v1_audit, 16);
 
 /**
  * The Merkle root over the first `size` leaves of a log.
@@ -533,7 +580,7 @@ export type LogHead = Message<"evenkeel.v1.LogHead"> & {
  * Use `create(LogHeadSchema)` to create a new message.
  */
 export const LogHeadSchema: GenMessage<LogHead> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_audit, 16);
+  messageDesc(file_evenkeel_v1_audit, 17);
 
 /**
  * @generated from message evenkeel.v1.CosignRequest
@@ -550,7 +597,7 @@ export type CosignRequest = Message<"evenkeel.v1.CosignRequest"> & {
  * Use `create(CosignRequestSchema)` to create a new message.
  */
 export const CosignRequestSchema: GenMessage<CosignRequest> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_audit, 17);
+  messageDesc(file_evenkeel_v1_audit, 18);
 
 /**
  * @generated from message evenkeel.v1.CosignResponse
@@ -569,7 +616,7 @@ export type CosignResponse = Message<"evenkeel.v1.CosignResponse"> & {
  * Use `create(CosignResponseSchema)` to create a new message.
  */
 export const CosignResponseSchema: GenMessage<CosignResponse> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_audit, 18);
+  messageDesc(file_evenkeel_v1_audit, 19);
 
 /**
  * @generated from message evenkeel.v1.Cosignature
@@ -611,7 +658,7 @@ export type Cosignature = Message<"evenkeel.v1.Cosignature"> & {
  * Use `create(CosignatureSchema)` to create a new message.
  */
 export const CosignatureSchema: GenMessage<Cosignature> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_audit, 19);
+  messageDesc(file_evenkeel_v1_audit, 20);
 
 /**
  * @generated from message evenkeel.v1.GetSealHeadsRequest
@@ -630,7 +677,7 @@ export type GetSealHeadsRequest = Message<"evenkeel.v1.GetSealHeadsRequest"> & {
  * Use `create(GetSealHeadsRequestSchema)` to create a new message.
  */
 export const GetSealHeadsRequestSchema: GenMessage<GetSealHeadsRequest> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_audit, 20);
+  messageDesc(file_evenkeel_v1_audit, 21);
 
 /**
  * @generated from message evenkeel.v1.GetSealHeadsResponse
@@ -663,7 +710,7 @@ export type GetSealHeadsResponse = Message<"evenkeel.v1.GetSealHeadsResponse"> &
  * Use `create(GetSealHeadsResponseSchema)` to create a new message.
  */
 export const GetSealHeadsResponseSchema: GenMessage<GetSealHeadsResponse> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_audit, 21);
+  messageDesc(file_evenkeel_v1_audit, 22);
 
 /**
  * @generated from message evenkeel.v1.KeepCheckpointsRequest
@@ -680,7 +727,7 @@ export type KeepCheckpointsRequest = Message<"evenkeel.v1.KeepCheckpointsRequest
  * Use `create(KeepCheckpointsRequestSchema)` to create a new message.
  */
 export const KeepCheckpointsRequestSchema: GenMessage<KeepCheckpointsRequest> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_audit, 22);
+  messageDesc(file_evenkeel_v1_audit, 23);
 
 /**
  * @generated from message evenkeel.v1.KeepCheckpointsResponse
@@ -693,7 +740,7 @@ export type KeepCheckpointsResponse = Message<"evenkeel.v1.KeepCheckpointsRespon
  * Use `create(KeepCheckpointsResponseSchema)` to create a new message.
  */
 export const KeepCheckpointsResponseSchema: GenMessage<KeepCheckpointsResponse> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_audit, 23);
+  messageDesc(file_evenkeel_v1_audit, 24);
 
 /**
  * Serves the tamper-evident audit logs, with which auditors can check the books without trusting

@@ -160,8 +160,14 @@ type GetAuditKeysResponse struct {
 	Generations uint32 `protobuf:"varint,6,opt,name=generations,proto3" json:"generations,omitempty"`
 	// The keys that the other servers last reported, as C2SP vkeys. Each key's name identifies its server.
 	OtherCosignerKeys []string `protobuf:"bytes,7,rep,name=other_cosigner_keys,json=otherCosignerKeys,proto3" json:"other_cosigner_keys,omitempty"`
-	unknownFields     protoimpl.UnknownFields
-	sizeCache         protoimpl.SizeCache
+	// Those of `log_keys` whose secret the answering server no longer has.
+	RetiredKeys []*RetiredKey `protobuf:"bytes,8,rep,name=retired_keys,json=retiredKeys,proto3" json:"retired_keys,omitempty"`
+	// The oldest key generation that still signs some unit's log. 0 while the server doesn't know all units'.
+	SigningGeneration uint32 `protobuf:"varint,9,opt,name=signing_generation,json=signingGeneration,proto3" json:"signing_generation,omitempty"`
+	// The size of each log's newest checkpoint on the answering server, log 0 first. 0 for a log that it lacks.
+	CheckpointSizes []uint64 `protobuf:"varint,10,rep,packed,name=checkpoint_sizes,json=checkpointSizes,proto3" json:"checkpoint_sizes,omitempty"`
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
 }
 
 func (x *GetAuditKeysResponse) Reset() {
@@ -243,6 +249,81 @@ func (x *GetAuditKeysResponse) GetOtherCosignerKeys() []string {
 	return nil
 }
 
+func (x *GetAuditKeysResponse) GetRetiredKeys() []*RetiredKey {
+	if x != nil {
+		return x.RetiredKeys
+	}
+	return nil
+}
+
+func (x *GetAuditKeysResponse) GetSigningGeneration() uint32 {
+	if x != nil {
+		return x.SigningGeneration
+	}
+	return 0
+}
+
+func (x *GetAuditKeysResponse) GetCheckpointSizes() []uint64 {
+	if x != nil {
+		return x.CheckpointSizes
+	}
+	return nil
+}
+
+type RetiredKey struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The public key, as a C2SP vkey.
+	Key string `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
+	// The largest size of its log for which its signature counts. For the key of bundles, that is log 0.
+	LastSize      uint64 `protobuf:"varint,2,opt,name=last_size,json=lastSize,proto3" json:"last_size,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RetiredKey) Reset() {
+	*x = RetiredKey{}
+	mi := &file_evenkeel_v1_audit_proto_msgTypes[4]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RetiredKey) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RetiredKey) ProtoMessage() {}
+
+func (x *RetiredKey) ProtoReflect() protoreflect.Message {
+	mi := &file_evenkeel_v1_audit_proto_msgTypes[4]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RetiredKey.ProtoReflect.Descriptor instead.
+func (*RetiredKey) Descriptor() ([]byte, []int) {
+	return file_evenkeel_v1_audit_proto_rawDescGZIP(), []int{4}
+}
+
+func (x *RetiredKey) GetKey() string {
+	if x != nil {
+		return x.Key
+	}
+	return ""
+}
+
+func (x *RetiredKey) GetLastSize() uint64 {
+	if x != nil {
+		return x.LastSize
+	}
+	return 0
+}
+
 type SealRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// An existing epoch to seal. 0 starts a new one.
@@ -253,7 +334,7 @@ type SealRequest struct {
 
 func (x *SealRequest) Reset() {
 	*x = SealRequest{}
-	mi := &file_evenkeel_v1_audit_proto_msgTypes[4]
+	mi := &file_evenkeel_v1_audit_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -265,7 +346,7 @@ func (x *SealRequest) String() string {
 func (*SealRequest) ProtoMessage() {}
 
 func (x *SealRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_audit_proto_msgTypes[4]
+	mi := &file_evenkeel_v1_audit_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -278,7 +359,7 @@ func (x *SealRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SealRequest.ProtoReflect.Descriptor instead.
 func (*SealRequest) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_audit_proto_rawDescGZIP(), []int{4}
+	return file_evenkeel_v1_audit_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *SealRequest) GetEpoch() uint32 {
@@ -297,7 +378,7 @@ type SealResponse struct {
 
 func (x *SealResponse) Reset() {
 	*x = SealResponse{}
-	mi := &file_evenkeel_v1_audit_proto_msgTypes[5]
+	mi := &file_evenkeel_v1_audit_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -309,7 +390,7 @@ func (x *SealResponse) String() string {
 func (*SealResponse) ProtoMessage() {}
 
 func (x *SealResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_audit_proto_msgTypes[5]
+	mi := &file_evenkeel_v1_audit_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -322,7 +403,7 @@ func (x *SealResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SealResponse.ProtoReflect.Descriptor instead.
 func (*SealResponse) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_audit_proto_rawDescGZIP(), []int{5}
+	return file_evenkeel_v1_audit_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *SealResponse) GetEpoch() uint32 {
@@ -369,7 +450,7 @@ type ExportRequest struct {
 
 func (x *ExportRequest) Reset() {
 	*x = ExportRequest{}
-	mi := &file_evenkeel_v1_audit_proto_msgTypes[6]
+	mi := &file_evenkeel_v1_audit_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -381,7 +462,7 @@ func (x *ExportRequest) String() string {
 func (*ExportRequest) ProtoMessage() {}
 
 func (x *ExportRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_audit_proto_msgTypes[6]
+	mi := &file_evenkeel_v1_audit_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -394,7 +475,7 @@ func (x *ExportRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExportRequest.ProtoReflect.Descriptor instead.
 func (*ExportRequest) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_audit_proto_rawDescGZIP(), []int{6}
+	return file_evenkeel_v1_audit_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *ExportRequest) GetScope() isExportRequest_Scope {
@@ -578,7 +659,7 @@ type ArchivedEntry struct {
 
 func (x *ArchivedEntry) Reset() {
 	*x = ArchivedEntry{}
-	mi := &file_evenkeel_v1_audit_proto_msgTypes[7]
+	mi := &file_evenkeel_v1_audit_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -590,7 +671,7 @@ func (x *ArchivedEntry) String() string {
 func (*ArchivedEntry) ProtoMessage() {}
 
 func (x *ArchivedEntry) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_audit_proto_msgTypes[7]
+	mi := &file_evenkeel_v1_audit_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -603,7 +684,7 @@ func (x *ArchivedEntry) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ArchivedEntry.ProtoReflect.Descriptor instead.
 func (*ArchivedEntry) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_audit_proto_rawDescGZIP(), []int{7}
+	return file_evenkeel_v1_audit_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *ArchivedEntry) GetUnit() uint32 {
@@ -647,7 +728,7 @@ type ExportPoint struct {
 
 func (x *ExportPoint) Reset() {
 	*x = ExportPoint{}
-	mi := &file_evenkeel_v1_audit_proto_msgTypes[8]
+	mi := &file_evenkeel_v1_audit_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -659,7 +740,7 @@ func (x *ExportPoint) String() string {
 func (*ExportPoint) ProtoMessage() {}
 
 func (x *ExportPoint) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_audit_proto_msgTypes[8]
+	mi := &file_evenkeel_v1_audit_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -672,7 +753,7 @@ func (x *ExportPoint) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExportPoint.ProtoReflect.Descriptor instead.
 func (*ExportPoint) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_audit_proto_rawDescGZIP(), []int{8}
+	return file_evenkeel_v1_audit_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *ExportPoint) GetPoint() isExportPoint_Point {
@@ -730,7 +811,7 @@ type ExportResponse struct {
 
 func (x *ExportResponse) Reset() {
 	*x = ExportResponse{}
-	mi := &file_evenkeel_v1_audit_proto_msgTypes[9]
+	mi := &file_evenkeel_v1_audit_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -742,7 +823,7 @@ func (x *ExportResponse) String() string {
 func (*ExportResponse) ProtoMessage() {}
 
 func (x *ExportResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_audit_proto_msgTypes[9]
+	mi := &file_evenkeel_v1_audit_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -755,7 +836,7 @@ func (x *ExportResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExportResponse.ProtoReflect.Descriptor instead.
 func (*ExportResponse) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_audit_proto_rawDescGZIP(), []int{9}
+	return file_evenkeel_v1_audit_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *ExportResponse) GetPath() string {
@@ -793,7 +874,7 @@ type BackupRequest struct {
 
 func (x *BackupRequest) Reset() {
 	*x = BackupRequest{}
-	mi := &file_evenkeel_v1_audit_proto_msgTypes[10]
+	mi := &file_evenkeel_v1_audit_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -805,7 +886,7 @@ func (x *BackupRequest) String() string {
 func (*BackupRequest) ProtoMessage() {}
 
 func (x *BackupRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_audit_proto_msgTypes[10]
+	mi := &file_evenkeel_v1_audit_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -818,7 +899,7 @@ func (x *BackupRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackupRequest.ProtoReflect.Descriptor instead.
 func (*BackupRequest) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_audit_proto_rawDescGZIP(), []int{10}
+	return file_evenkeel_v1_audit_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *BackupRequest) GetClusterId() string {
@@ -859,7 +940,7 @@ type ConfirmBackupRequest struct {
 
 func (x *ConfirmBackupRequest) Reset() {
 	*x = ConfirmBackupRequest{}
-	mi := &file_evenkeel_v1_audit_proto_msgTypes[11]
+	mi := &file_evenkeel_v1_audit_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -871,7 +952,7 @@ func (x *ConfirmBackupRequest) String() string {
 func (*ConfirmBackupRequest) ProtoMessage() {}
 
 func (x *ConfirmBackupRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_audit_proto_msgTypes[11]
+	mi := &file_evenkeel_v1_audit_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -884,7 +965,7 @@ func (x *ConfirmBackupRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ConfirmBackupRequest.ProtoReflect.Descriptor instead.
 func (*ConfirmBackupRequest) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_audit_proto_rawDescGZIP(), []int{11}
+	return file_evenkeel_v1_audit_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *ConfirmBackupRequest) GetTimeMs() uint64 {
@@ -902,7 +983,7 @@ type ConfirmBackupResponse struct {
 
 func (x *ConfirmBackupResponse) Reset() {
 	*x = ConfirmBackupResponse{}
-	mi := &file_evenkeel_v1_audit_proto_msgTypes[12]
+	mi := &file_evenkeel_v1_audit_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -914,7 +995,7 @@ func (x *ConfirmBackupResponse) String() string {
 func (*ConfirmBackupResponse) ProtoMessage() {}
 
 func (x *ConfirmBackupResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_audit_proto_msgTypes[12]
+	mi := &file_evenkeel_v1_audit_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -927,7 +1008,7 @@ func (x *ConfirmBackupResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ConfirmBackupResponse.ProtoReflect.Descriptor instead.
 func (*ConfirmBackupResponse) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_audit_proto_rawDescGZIP(), []int{12}
+	return file_evenkeel_v1_audit_proto_rawDescGZIP(), []int{13}
 }
 
 type ExportUnitRequest struct {
@@ -942,7 +1023,7 @@ type ExportUnitRequest struct {
 
 func (x *ExportUnitRequest) Reset() {
 	*x = ExportUnitRequest{}
-	mi := &file_evenkeel_v1_audit_proto_msgTypes[13]
+	mi := &file_evenkeel_v1_audit_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -954,7 +1035,7 @@ func (x *ExportUnitRequest) String() string {
 func (*ExportUnitRequest) ProtoMessage() {}
 
 func (x *ExportUnitRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_audit_proto_msgTypes[13]
+	mi := &file_evenkeel_v1_audit_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -967,7 +1048,7 @@ func (x *ExportUnitRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExportUnitRequest.ProtoReflect.Descriptor instead.
 func (*ExportUnitRequest) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_audit_proto_rawDescGZIP(), []int{13}
+	return file_evenkeel_v1_audit_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *ExportUnitRequest) GetUnit() uint32 {
@@ -992,7 +1073,7 @@ type RotateKeysRequest struct {
 
 func (x *RotateKeysRequest) Reset() {
 	*x = RotateKeysRequest{}
-	mi := &file_evenkeel_v1_audit_proto_msgTypes[14]
+	mi := &file_evenkeel_v1_audit_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1004,7 +1085,7 @@ func (x *RotateKeysRequest) String() string {
 func (*RotateKeysRequest) ProtoMessage() {}
 
 func (x *RotateKeysRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_audit_proto_msgTypes[14]
+	mi := &file_evenkeel_v1_audit_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1017,7 +1098,7 @@ func (x *RotateKeysRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RotateKeysRequest.ProtoReflect.Descriptor instead.
 func (*RotateKeysRequest) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_audit_proto_rawDescGZIP(), []int{14}
+	return file_evenkeel_v1_audit_proto_rawDescGZIP(), []int{15}
 }
 
 type RotateKeysResponse struct {
@@ -1030,7 +1111,7 @@ type RotateKeysResponse struct {
 
 func (x *RotateKeysResponse) Reset() {
 	*x = RotateKeysResponse{}
-	mi := &file_evenkeel_v1_audit_proto_msgTypes[15]
+	mi := &file_evenkeel_v1_audit_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1042,7 +1123,7 @@ func (x *RotateKeysResponse) String() string {
 func (*RotateKeysResponse) ProtoMessage() {}
 
 func (x *RotateKeysResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_audit_proto_msgTypes[15]
+	mi := &file_evenkeel_v1_audit_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1055,7 +1136,7 @@ func (x *RotateKeysResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RotateKeysResponse.ProtoReflect.Descriptor instead.
 func (*RotateKeysResponse) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_audit_proto_rawDescGZIP(), []int{15}
+	return file_evenkeel_v1_audit_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *RotateKeysResponse) GetGeneration() uint32 {
@@ -1077,7 +1158,7 @@ type LogHead struct {
 
 func (x *LogHead) Reset() {
 	*x = LogHead{}
-	mi := &file_evenkeel_v1_audit_proto_msgTypes[16]
+	mi := &file_evenkeel_v1_audit_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1089,7 +1170,7 @@ func (x *LogHead) String() string {
 func (*LogHead) ProtoMessage() {}
 
 func (x *LogHead) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_audit_proto_msgTypes[16]
+	mi := &file_evenkeel_v1_audit_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1102,7 +1183,7 @@ func (x *LogHead) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LogHead.ProtoReflect.Descriptor instead.
 func (*LogHead) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_audit_proto_rawDescGZIP(), []int{16}
+	return file_evenkeel_v1_audit_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *LogHead) GetLog() uint32 {
@@ -1135,7 +1216,7 @@ type CosignRequest struct {
 
 func (x *CosignRequest) Reset() {
 	*x = CosignRequest{}
-	mi := &file_evenkeel_v1_audit_proto_msgTypes[17]
+	mi := &file_evenkeel_v1_audit_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1147,7 +1228,7 @@ func (x *CosignRequest) String() string {
 func (*CosignRequest) ProtoMessage() {}
 
 func (x *CosignRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_audit_proto_msgTypes[17]
+	mi := &file_evenkeel_v1_audit_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1160,7 +1241,7 @@ func (x *CosignRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CosignRequest.ProtoReflect.Descriptor instead.
 func (*CosignRequest) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_audit_proto_rawDescGZIP(), []int{17}
+	return file_evenkeel_v1_audit_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *CosignRequest) GetHeads() []*LogHead {
@@ -1180,7 +1261,7 @@ type CosignResponse struct {
 
 func (x *CosignResponse) Reset() {
 	*x = CosignResponse{}
-	mi := &file_evenkeel_v1_audit_proto_msgTypes[18]
+	mi := &file_evenkeel_v1_audit_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1192,7 +1273,7 @@ func (x *CosignResponse) String() string {
 func (*CosignResponse) ProtoMessage() {}
 
 func (x *CosignResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_audit_proto_msgTypes[18]
+	mi := &file_evenkeel_v1_audit_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1205,7 +1286,7 @@ func (x *CosignResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CosignResponse.ProtoReflect.Descriptor instead.
 func (*CosignResponse) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_audit_proto_rawDescGZIP(), []int{18}
+	return file_evenkeel_v1_audit_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *CosignResponse) GetCosignatures() []*Cosignature {
@@ -1233,7 +1314,7 @@ type Cosignature struct {
 
 func (x *Cosignature) Reset() {
 	*x = Cosignature{}
-	mi := &file_evenkeel_v1_audit_proto_msgTypes[19]
+	mi := &file_evenkeel_v1_audit_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1245,7 +1326,7 @@ func (x *Cosignature) String() string {
 func (*Cosignature) ProtoMessage() {}
 
 func (x *Cosignature) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_audit_proto_msgTypes[19]
+	mi := &file_evenkeel_v1_audit_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1258,7 +1339,7 @@ func (x *Cosignature) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Cosignature.ProtoReflect.Descriptor instead.
 func (*Cosignature) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_audit_proto_rawDescGZIP(), []int{19}
+	return file_evenkeel_v1_audit_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *Cosignature) GetLine() string {
@@ -1299,7 +1380,7 @@ type GetSealHeadsRequest struct {
 
 func (x *GetSealHeadsRequest) Reset() {
 	*x = GetSealHeadsRequest{}
-	mi := &file_evenkeel_v1_audit_proto_msgTypes[20]
+	mi := &file_evenkeel_v1_audit_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1311,7 +1392,7 @@ func (x *GetSealHeadsRequest) String() string {
 func (*GetSealHeadsRequest) ProtoMessage() {}
 
 func (x *GetSealHeadsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_audit_proto_msgTypes[20]
+	mi := &file_evenkeel_v1_audit_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1324,7 +1405,7 @@ func (x *GetSealHeadsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetSealHeadsRequest.ProtoReflect.Descriptor instead.
 func (*GetSealHeadsRequest) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_audit_proto_rawDescGZIP(), []int{20}
+	return file_evenkeel_v1_audit_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *GetSealHeadsRequest) GetEpochs() []uint32 {
@@ -1348,7 +1429,7 @@ type GetSealHeadsResponse struct {
 
 func (x *GetSealHeadsResponse) Reset() {
 	*x = GetSealHeadsResponse{}
-	mi := &file_evenkeel_v1_audit_proto_msgTypes[21]
+	mi := &file_evenkeel_v1_audit_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1360,7 +1441,7 @@ func (x *GetSealHeadsResponse) String() string {
 func (*GetSealHeadsResponse) ProtoMessage() {}
 
 func (x *GetSealHeadsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_audit_proto_msgTypes[21]
+	mi := &file_evenkeel_v1_audit_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1373,7 +1454,7 @@ func (x *GetSealHeadsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetSealHeadsResponse.ProtoReflect.Descriptor instead.
 func (*GetSealHeadsResponse) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_audit_proto_rawDescGZIP(), []int{21}
+	return file_evenkeel_v1_audit_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *GetSealHeadsResponse) GetEntries() [][]byte {
@@ -1406,7 +1487,7 @@ type KeepCheckpointsRequest struct {
 
 func (x *KeepCheckpointsRequest) Reset() {
 	*x = KeepCheckpointsRequest{}
-	mi := &file_evenkeel_v1_audit_proto_msgTypes[22]
+	mi := &file_evenkeel_v1_audit_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1418,7 +1499,7 @@ func (x *KeepCheckpointsRequest) String() string {
 func (*KeepCheckpointsRequest) ProtoMessage() {}
 
 func (x *KeepCheckpointsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_audit_proto_msgTypes[22]
+	mi := &file_evenkeel_v1_audit_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1431,7 +1512,7 @@ func (x *KeepCheckpointsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeepCheckpointsRequest.ProtoReflect.Descriptor instead.
 func (*KeepCheckpointsRequest) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_audit_proto_rawDescGZIP(), []int{22}
+	return file_evenkeel_v1_audit_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *KeepCheckpointsRequest) GetNotes() []string {
@@ -1449,7 +1530,7 @@ type KeepCheckpointsResponse struct {
 
 func (x *KeepCheckpointsResponse) Reset() {
 	*x = KeepCheckpointsResponse{}
-	mi := &file_evenkeel_v1_audit_proto_msgTypes[23]
+	mi := &file_evenkeel_v1_audit_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1461,7 +1542,7 @@ func (x *KeepCheckpointsResponse) String() string {
 func (*KeepCheckpointsResponse) ProtoMessage() {}
 
 func (x *KeepCheckpointsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_audit_proto_msgTypes[23]
+	mi := &file_evenkeel_v1_audit_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1474,7 +1555,7 @@ func (x *KeepCheckpointsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeepCheckpointsResponse.ProtoReflect.Descriptor instead.
 func (*KeepCheckpointsResponse) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_audit_proto_rawDescGZIP(), []int{23}
+	return file_evenkeel_v1_audit_proto_rawDescGZIP(), []int{24}
 }
 
 var File_evenkeel_v1_audit_proto protoreflect.FileDescriptor
@@ -1486,7 +1567,7 @@ const file_evenkeel_v1_audit_proto_rawDesc = "" +
 	"\x03log\x18\x01 \x01(\rR\x03log\"+\n" +
 	"\x15GetCheckpointResponse\x12\x12\n" +
 	"\x04note\x18\x01 \x01(\tR\x04note\"\x15\n" +
-	"\x13GetAuditKeysRequest\"\xf6\x01\n" +
+	"\x13GetAuditKeysRequest\"\x8c\x03\n" +
 	"\x14GetAuditKeysResponse\x12\x1d\n" +
 	"\n" +
 	"cluster_id\x18\x01 \x01(\tR\tclusterId\x12\x1b\n" +
@@ -1495,7 +1576,15 @@ const file_evenkeel_v1_audit_proto_rawDesc = "" +
 	"\fcosigner_key\x18\x04 \x01(\tR\vcosignerKey\x12\x19\n" +
 	"\blog_keys\x18\x05 \x03(\tR\alogKeys\x12 \n" +
 	"\vgenerations\x18\x06 \x01(\rR\vgenerations\x12.\n" +
-	"\x13other_cosigner_keys\x18\a \x03(\tR\x11otherCosignerKeys\"#\n" +
+	"\x13other_cosigner_keys\x18\a \x03(\tR\x11otherCosignerKeys\x12:\n" +
+	"\fretired_keys\x18\b \x03(\v2\x17.evenkeel.v1.RetiredKeyR\vretiredKeys\x12-\n" +
+	"\x12signing_generation\x18\t \x01(\rR\x11signingGeneration\x12)\n" +
+	"\x10checkpoint_sizes\x18\n" +
+	" \x03(\x04R\x0fcheckpointSizes\";\n" +
+	"\n" +
+	"RetiredKey\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x1b\n" +
+	"\tlast_size\x18\x02 \x01(\x04R\blastSize\"#\n" +
 	"\vSealRequest\x12\x14\n" +
 	"\x05epoch\x18\x01 \x01(\rR\x05epoch\"$\n" +
 	"\fSealResponse\x12\x14\n" +
@@ -1598,66 +1687,68 @@ func file_evenkeel_v1_audit_proto_rawDescGZIP() []byte {
 	return file_evenkeel_v1_audit_proto_rawDescData
 }
 
-var file_evenkeel_v1_audit_proto_msgTypes = make([]protoimpl.MessageInfo, 24)
+var file_evenkeel_v1_audit_proto_msgTypes = make([]protoimpl.MessageInfo, 25)
 var file_evenkeel_v1_audit_proto_goTypes = []any{
 	(*GetCheckpointRequest)(nil),    // 0: evenkeel.v1.GetCheckpointRequest
 	(*GetCheckpointResponse)(nil),   // 1: evenkeel.v1.GetCheckpointResponse
 	(*GetAuditKeysRequest)(nil),     // 2: evenkeel.v1.GetAuditKeysRequest
 	(*GetAuditKeysResponse)(nil),    // 3: evenkeel.v1.GetAuditKeysResponse
-	(*SealRequest)(nil),             // 4: evenkeel.v1.SealRequest
-	(*SealResponse)(nil),            // 5: evenkeel.v1.SealResponse
-	(*ExportRequest)(nil),           // 6: evenkeel.v1.ExportRequest
-	(*ArchivedEntry)(nil),           // 7: evenkeel.v1.ArchivedEntry
-	(*ExportPoint)(nil),             // 8: evenkeel.v1.ExportPoint
-	(*ExportResponse)(nil),          // 9: evenkeel.v1.ExportResponse
-	(*BackupRequest)(nil),           // 10: evenkeel.v1.BackupRequest
-	(*ConfirmBackupRequest)(nil),    // 11: evenkeel.v1.ConfirmBackupRequest
-	(*ConfirmBackupResponse)(nil),   // 12: evenkeel.v1.ConfirmBackupResponse
-	(*ExportUnitRequest)(nil),       // 13: evenkeel.v1.ExportUnitRequest
-	(*RotateKeysRequest)(nil),       // 14: evenkeel.v1.RotateKeysRequest
-	(*RotateKeysResponse)(nil),      // 15: evenkeel.v1.RotateKeysResponse
-	(*LogHead)(nil),                 // 16: evenkeel.v1.LogHead
-	(*CosignRequest)(nil),           // 17: evenkeel.v1.CosignRequest
-	(*CosignResponse)(nil),          // 18: evenkeel.v1.CosignResponse
-	(*Cosignature)(nil),             // 19: evenkeel.v1.Cosignature
-	(*GetSealHeadsRequest)(nil),     // 20: evenkeel.v1.GetSealHeadsRequest
-	(*GetSealHeadsResponse)(nil),    // 21: evenkeel.v1.GetSealHeadsResponse
-	(*KeepCheckpointsRequest)(nil),  // 22: evenkeel.v1.KeepCheckpointsRequest
-	(*KeepCheckpointsResponse)(nil), // 23: evenkeel.v1.KeepCheckpointsResponse
+	(*RetiredKey)(nil),              // 4: evenkeel.v1.RetiredKey
+	(*SealRequest)(nil),             // 5: evenkeel.v1.SealRequest
+	(*SealResponse)(nil),            // 6: evenkeel.v1.SealResponse
+	(*ExportRequest)(nil),           // 7: evenkeel.v1.ExportRequest
+	(*ArchivedEntry)(nil),           // 8: evenkeel.v1.ArchivedEntry
+	(*ExportPoint)(nil),             // 9: evenkeel.v1.ExportPoint
+	(*ExportResponse)(nil),          // 10: evenkeel.v1.ExportResponse
+	(*BackupRequest)(nil),           // 11: evenkeel.v1.BackupRequest
+	(*ConfirmBackupRequest)(nil),    // 12: evenkeel.v1.ConfirmBackupRequest
+	(*ConfirmBackupResponse)(nil),   // 13: evenkeel.v1.ConfirmBackupResponse
+	(*ExportUnitRequest)(nil),       // 14: evenkeel.v1.ExportUnitRequest
+	(*RotateKeysRequest)(nil),       // 15: evenkeel.v1.RotateKeysRequest
+	(*RotateKeysResponse)(nil),      // 16: evenkeel.v1.RotateKeysResponse
+	(*LogHead)(nil),                 // 17: evenkeel.v1.LogHead
+	(*CosignRequest)(nil),           // 18: evenkeel.v1.CosignRequest
+	(*CosignResponse)(nil),          // 19: evenkeel.v1.CosignResponse
+	(*Cosignature)(nil),             // 20: evenkeel.v1.Cosignature
+	(*GetSealHeadsRequest)(nil),     // 21: evenkeel.v1.GetSealHeadsRequest
+	(*GetSealHeadsResponse)(nil),    // 22: evenkeel.v1.GetSealHeadsResponse
+	(*KeepCheckpointsRequest)(nil),  // 23: evenkeel.v1.KeepCheckpointsRequest
+	(*KeepCheckpointsResponse)(nil), // 24: evenkeel.v1.KeepCheckpointsResponse
 }
 var file_evenkeel_v1_audit_proto_depIdxs = []int32{
-	8,  // 0: evenkeel.v1.ExportRequest.from:type_name -> evenkeel.v1.ExportPoint
-	8,  // 1: evenkeel.v1.ExportRequest.to:type_name -> evenkeel.v1.ExportPoint
-	7,  // 2: evenkeel.v1.ExportRequest.archived:type_name -> evenkeel.v1.ArchivedEntry
-	16, // 3: evenkeel.v1.CosignRequest.heads:type_name -> evenkeel.v1.LogHead
-	19, // 4: evenkeel.v1.CosignResponse.cosignatures:type_name -> evenkeel.v1.Cosignature
-	0,  // 5: evenkeel.v1.Audit.GetCheckpoint:input_type -> evenkeel.v1.GetCheckpointRequest
-	2,  // 6: evenkeel.v1.Audit.GetAuditKeys:input_type -> evenkeel.v1.GetAuditKeysRequest
-	4,  // 7: evenkeel.v1.Audit.Seal:input_type -> evenkeel.v1.SealRequest
-	6,  // 8: evenkeel.v1.Audit.Export:input_type -> evenkeel.v1.ExportRequest
-	10, // 9: evenkeel.v1.Audit.Backup:input_type -> evenkeel.v1.BackupRequest
-	11, // 10: evenkeel.v1.Audit.ConfirmBackup:input_type -> evenkeel.v1.ConfirmBackupRequest
-	13, // 11: evenkeel.v1.Audit.ExportUnit:input_type -> evenkeel.v1.ExportUnitRequest
-	14, // 12: evenkeel.v1.Audit.RotateKeys:input_type -> evenkeel.v1.RotateKeysRequest
-	17, // 13: evenkeel.v1.Audit.Cosign:input_type -> evenkeel.v1.CosignRequest
-	20, // 14: evenkeel.v1.Audit.GetSealHeads:input_type -> evenkeel.v1.GetSealHeadsRequest
-	22, // 15: evenkeel.v1.Audit.KeepCheckpoints:input_type -> evenkeel.v1.KeepCheckpointsRequest
-	1,  // 16: evenkeel.v1.Audit.GetCheckpoint:output_type -> evenkeel.v1.GetCheckpointResponse
-	3,  // 17: evenkeel.v1.Audit.GetAuditKeys:output_type -> evenkeel.v1.GetAuditKeysResponse
-	5,  // 18: evenkeel.v1.Audit.Seal:output_type -> evenkeel.v1.SealResponse
-	9,  // 19: evenkeel.v1.Audit.Export:output_type -> evenkeel.v1.ExportResponse
-	9,  // 20: evenkeel.v1.Audit.Backup:output_type -> evenkeel.v1.ExportResponse
-	12, // 21: evenkeel.v1.Audit.ConfirmBackup:output_type -> evenkeel.v1.ConfirmBackupResponse
-	9,  // 22: evenkeel.v1.Audit.ExportUnit:output_type -> evenkeel.v1.ExportResponse
-	15, // 23: evenkeel.v1.Audit.RotateKeys:output_type -> evenkeel.v1.RotateKeysResponse
-	18, // 24: evenkeel.v1.Audit.Cosign:output_type -> evenkeel.v1.CosignResponse
-	21, // 25: evenkeel.v1.Audit.GetSealHeads:output_type -> evenkeel.v1.GetSealHeadsResponse
-	23, // 26: evenkeel.v1.Audit.KeepCheckpoints:output_type -> evenkeel.v1.KeepCheckpointsResponse
-	16, // [16:27] is the sub-list for method output_type
-	5,  // [5:16] is the sub-list for method input_type
-	5,  // [5:5] is the sub-list for extension type_name
-	5,  // [5:5] is the sub-list for extension extendee
-	0,  // [0:5] is the sub-list for field type_name
+	4,  // 0: evenkeel.v1.GetAuditKeysResponse.retired_keys:type_name -> evenkeel.v1.RetiredKey
+	9,  // 1: evenkeel.v1.ExportRequest.from:type_name -> evenkeel.v1.ExportPoint
+	9,  // 2: evenkeel.v1.ExportRequest.to:type_name -> evenkeel.v1.ExportPoint
+	8,  // 3: evenkeel.v1.ExportRequest.archived:type_name -> evenkeel.v1.ArchivedEntry
+	17, // 4: evenkeel.v1.CosignRequest.heads:type_name -> evenkeel.v1.LogHead
+	20, // 5: evenkeel.v1.CosignResponse.cosignatures:type_name -> evenkeel.v1.Cosignature
+	0,  // 6: evenkeel.v1.Audit.GetCheckpoint:input_type -> evenkeel.v1.GetCheckpointRequest
+	2,  // 7: evenkeel.v1.Audit.GetAuditKeys:input_type -> evenkeel.v1.GetAuditKeysRequest
+	5,  // 8: evenkeel.v1.Audit.Seal:input_type -> evenkeel.v1.SealRequest
+	7,  // 9: evenkeel.v1.Audit.Export:input_type -> evenkeel.v1.ExportRequest
+	11, // 10: evenkeel.v1.Audit.Backup:input_type -> evenkeel.v1.BackupRequest
+	12, // 11: evenkeel.v1.Audit.ConfirmBackup:input_type -> evenkeel.v1.ConfirmBackupRequest
+	14, // 12: evenkeel.v1.Audit.ExportUnit:input_type -> evenkeel.v1.ExportUnitRequest
+	15, // 13: evenkeel.v1.Audit.RotateKeys:input_type -> evenkeel.v1.RotateKeysRequest
+	18, // 14: evenkeel.v1.Audit.Cosign:input_type -> evenkeel.v1.CosignRequest
+	21, // 15: evenkeel.v1.Audit.GetSealHeads:input_type -> evenkeel.v1.GetSealHeadsRequest
+	23, // 16: evenkeel.v1.Audit.KeepCheckpoints:input_type -> evenkeel.v1.KeepCheckpointsRequest
+	1,  // 17: evenkeel.v1.Audit.GetCheckpoint:output_type -> evenkeel.v1.GetCheckpointResponse
+	3,  // 18: evenkeel.v1.Audit.GetAuditKeys:output_type -> evenkeel.v1.GetAuditKeysResponse
+	6,  // 19: evenkeel.v1.Audit.Seal:output_type -> evenkeel.v1.SealResponse
+	10, // 20: evenkeel.v1.Audit.Export:output_type -> evenkeel.v1.ExportResponse
+	10, // 21: evenkeel.v1.Audit.Backup:output_type -> evenkeel.v1.ExportResponse
+	13, // 22: evenkeel.v1.Audit.ConfirmBackup:output_type -> evenkeel.v1.ConfirmBackupResponse
+	10, // 23: evenkeel.v1.Audit.ExportUnit:output_type -> evenkeel.v1.ExportResponse
+	16, // 24: evenkeel.v1.Audit.RotateKeys:output_type -> evenkeel.v1.RotateKeysResponse
+	19, // 25: evenkeel.v1.Audit.Cosign:output_type -> evenkeel.v1.CosignResponse
+	22, // 26: evenkeel.v1.Audit.GetSealHeads:output_type -> evenkeel.v1.GetSealHeadsResponse
+	24, // 27: evenkeel.v1.Audit.KeepCheckpoints:output_type -> evenkeel.v1.KeepCheckpointsResponse
+	17, // [17:28] is the sub-list for method output_type
+	6,  // [6:17] is the sub-list for method input_type
+	6,  // [6:6] is the sub-list for extension type_name
+	6,  // [6:6] is the sub-list for extension extendee
+	0,  // [0:6] is the sub-list for field type_name
 }
 
 func init() { file_evenkeel_v1_audit_proto_init() }
@@ -1665,7 +1756,7 @@ func file_evenkeel_v1_audit_proto_init() {
 	if File_evenkeel_v1_audit_proto != nil {
 		return
 	}
-	file_evenkeel_v1_audit_proto_msgTypes[6].OneofWrappers = []any{
+	file_evenkeel_v1_audit_proto_msgTypes[7].OneofWrappers = []any{
 		(*ExportRequest_All)(nil),
 		(*ExportRequest_Ledger)(nil),
 		(*ExportRequest_Account)(nil),
@@ -1674,7 +1765,7 @@ func file_evenkeel_v1_audit_proto_init() {
 		(*ExportRequest_Transfer)(nil),
 		(*ExportRequest_Consistency)(nil),
 	}
-	file_evenkeel_v1_audit_proto_msgTypes[8].OneofWrappers = []any{
+	file_evenkeel_v1_audit_proto_msgTypes[9].OneofWrappers = []any{
 		(*ExportPoint_Epoch)(nil),
 		(*ExportPoint_Timestamp)(nil),
 	}
@@ -1684,7 +1775,7 @@ func file_evenkeel_v1_audit_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_evenkeel_v1_audit_proto_rawDesc), len(file_evenkeel_v1_audit_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   24,
+			NumMessages:   25,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -32,9 +32,19 @@ export function auditHandlers(deps: ServiceDeps) {
       throw new EvenkeelError('no_checkpoint', `no_checkpoint: log ${log} has none yet`);
     }),
     GetAuditKeys: handle(method.getAuditKeys, async () => {
-      const { thread, otherKeys } = auditOf(deps);
-      const { logKeys, ...keys } = await thread.ask('keys', null);
-      return { ...keys, logKeys: [...logKeys], otherCosignerKeys: [...otherKeys.keys] };
+      const audit = auditOf(deps);
+      const { logKeys, retiredKeys, checkpointSizes, ...keys } = await audit.thread.ask(
+        'keys',
+        null,
+      );
+      await audit.rereadKeys();
+      return {
+        ...keys,
+        logKeys: [...logKeys],
+        retiredKeys: [...retiredKeys],
+        checkpointSizes: [...checkpointSizes],
+        otherCosignerKeys: [...audit.otherKeys.keys],
+      };
     }),
     Seal: handle(method.seal, async ({ epoch }) => ({ epoch: await auditOf(deps).seal(epoch) })),
     RotateKeys: handle(method.rotateKeys, async (_, caller, signal) => {

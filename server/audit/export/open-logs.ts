@@ -1,7 +1,6 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Database } from 'better-sqlite3';
-import { formatVerifierKey } from '../../../ledger/audit/key.ts';
 import { TransferRowWord } from '../../../ledger/layout.ts';
 import { slotOf } from '../../../ledger/slot.ts';
 import { booksFile, openToRead } from '../../books/file/connection.ts';
@@ -181,7 +180,7 @@ function openStore(
   if (!existsSync(file)) {
     throw new EvenkeelError('no_audit_log', `no_audit_log: there is no audit log at ${file}`);
   }
-  const firstKey = formatVerifierKey(keys.logKey(originOf(location.clusterId, log), 0));
+  const firstKey = keys.verifierKey(originOf(location.clusterId, log), 0);
   return AuditStore.openToRead(file, firstKey, connect);
 }
 

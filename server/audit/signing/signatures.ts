@@ -3,13 +3,15 @@ import { cosign } from '../../../ledger/audit/cosignature.ts';
 import {
   formatVerifierKey,
   KEY_TYPE,
+  parseVerifierKey,
   type SignerKey,
   signerKey,
+  type VerifierKey,
 } from '../../../ledger/audit/key.ts';
 import { keyChange } from '../../../ledger/audit/key-change.ts';
 import { formatNote, parseSignature, signatureLine, signText } from '../../../ledger/audit/note.ts';
 import { cosignerSeed } from './cosigner-seed.ts';
-import { AuditKeys, cosignerName, originOf } from './keys.ts';
+import { AuditKeys, cosignerName, originOf, type RetiredKey } from './keys.ts';
 
 /** The identity of a server that signs audit logs, and the path of the cluster's secret file. */
 export interface Signer {
@@ -32,6 +34,11 @@ export interface ServerKeys {
   readonly logKeys: readonly string[];
   readonly generations: number;
   readonly otherCosignerKeys?: readonly string[];
+  readonly retiredKeys: readonly RetiredKey[];
+  /** The oldest key generation that still signs some unit's log, or 0 if that is unknown. */
+  readonly signingGeneration: number;
+  /** The size of each log's newest checkpoint on this server, from log 0 on. */
+  readonly checkpointSizes: readonly bigint[];
 }
 
 /**
@@ -61,7 +68,7 @@ export class Signatures {
   }
 
   firstKey(log: number): string {
-    return formatVerifierKey(this.logKey(log, 0));
+    return this.#keys.verifierKey(originOf(this.#signer.clusterId, log), 0);
   }
 
   /**
@@ -72,7 +79,7 @@ export class Signatures {
     const id = `${log}/${generation}`;
     const cached = this.#logKeys.get(id);
     if (cached !== undefined) return cached;
-    if (generation >= this.#keys.generations) this.#keys = AuditKeys.read(this.#signer.secretFile);
+    if (generation >= this.#keys.generations) this.reread();
     const key = this.#keys.logKey(originOf(this.#signer.clusterId, log), generation);
     this.#logKeys.set(id, key);
     return key;
@@ -91,9 +98,15 @@ export class Signatures {
     return formatVerifierKey(this.#cosigner);
   }
 
-  /** Returns a log's signing keys of all generations. */
-  logKeys(log: number): SignerKey[] {
-    return Array.from({ length: this.#keys.generations }, (_, i) => this.logKey(log, i));
+  /** Returns a log's public keys of all generations. */
+  logKeys(log: number): VerifierKey[] {
+    const origin = originOf(this.#signer.clusterId, log);
+    const { generations, retiredGenerations } = this.#keys;
+    return Array.from({ length: generations }, (_, i) =>
+      i < retiredGenerations
+        ? parseVerifierKey(this.#keys.verifierKey(origin, i))
+        : this.logKey(log, i),
+    );
   }
 
   /** Returns this server's cosignature of a checkpoint, as a line of a C2SP signed note. */
@@ -118,15 +131,31 @@ export class Signatures {
     return formatNote({ text, signatures: [own, ...others] });
   }
 
+  /** Rereads the secret file, and forgets the signing keys that it has retired. Returns its fingerprint. */
+  reread(): string {
+    const { retiredGenerations } = this.#keys;
+    this.#keys = AuditKeys.read(this.#signer.secretFile);
+    if (this.#keys.retiredGenerations !== retiredGenerations) this.#logKeys.clear();
+    return this.#keys.fingerprint;
+  }
+
   /**
    * Rereads the secret file, and returns the public keys from which an auditor's list of trusted
    * keys (policy) is written.
    */
-  view(): ServerKeys {
-    this.#keys = AuditKeys.read(this.#signer.secretFile);
+  view(): Omit<ServerKeys, 'signingGeneration' | 'checkpointSizes'> {
+    this.reread();
     const { clusterId, server: serverId, zone, units } = this.#signer;
     const logKeys = this.#keys.verifierKeys(clusterId, units);
-    const { generations } = this.#keys;
-    return { clusterId, serverId, zone, cosignerKey: this.cosignerKey, logKeys, generations };
+    const { generations, retiredKeys } = this.#keys;
+    return {
+      clusterId,
+      serverId,
+      zone,
+      cosignerKey: this.cosignerKey,
+      logKeys,
+      generations,
+      retiredKeys,
+    };
   }
 }

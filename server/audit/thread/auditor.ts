@@ -12,7 +12,7 @@ import type { LogProgress } from '../log/progress.ts';
 import { type AuditStore, EPOCHS_LOG, storeFile } from '../log/store.ts';
 import { type TailedBooks, UnitTailer } from '../log/tailer.ts';
 import { Notary, type OpenLog } from '../signing/notary.ts';
-import { Signatures } from '../signing/signatures.ts';
+import { type ServerKeys, Signatures } from '../signing/signatures.ts';
 import { SignedSizes } from '../signing/signed-sizes.ts';
 import { lanesWith } from './lanes.ts';
 import type { AuditTask, BooksStatus, KnownHeads, NextKeys } from './messages.ts';
@@ -284,6 +284,16 @@ export class Auditor {
     );
     this.#epochs?.hear(heard);
     this.#sealsAreDue = true;
+  }
+
+  /** Rereads the secret file, and returns its public keys, the signing generation and each log's checkpoint size. */
+  keys(): ServerKeys {
+    const sizeOf = (log: number) => BigInt(this.#openLog(log)?.store.checkpointSize ?? 0);
+    return {
+      ...this.signatures.view(),
+      signingGeneration: Math.max(0, Math.min(...this.#generations) - 1),
+      checkpointSizes: Array.from({ length: this.#task.units + 1 }, (_, log) => sizeOf(log)),
+    };
   }
 
   /**

@@ -88,6 +88,8 @@ export interface AuditRpc {
   takeHeads(heard: HeardEntries & KnownHeads): void;
   pages(nothing: null): ReadonlyMap<number, PageUsage>;
   keys(nothing: null): ServerKeys;
+  /** Rereads the secret file, and returns the fingerprint of its keys. */
+  rereadKeys(nothing: null): string;
   /**
    * Returns the key rotation records for the units that have not reached the next key generation.
    * Fails with `no_secret` if the secret file has no line for it.

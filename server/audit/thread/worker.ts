@@ -57,7 +57,8 @@ const handlers: { [Name in keyof AuditRpc]: (input: Parameters<AuditRpc[Name]>[0
     auditor.takeHeads(heard);
   },
   pages: () => auditor.pages,
-  keys: () => auditor.signatures.view(),
+  keys: () => auditor.keys(),
+  rereadKeys: () => auditor.signatures.reread(),
   nextKeys: () => auditor.nextKeys(),
 };
 

@@ -29,6 +29,7 @@ export function makeNotice(notice: PromotionNotice, keys: AuditKeys | null): str
   const body = bodyOf(notice);
   const generations = Array.from({ length: keys?.generations ?? 0 }, (_, i) => i);
   const signatures = generations
+    .slice(keys?.retiredGenerations)
     .slice(-SIGNATURES_MAX)
     .map((generation) => `/${generation}-${sign(body, keys!, generation).toString('hex')}`);
   return body + signatures.join('');
@@ -55,7 +56,11 @@ export function isValidNotice(
   if (notice?.formerId !== clusterId) return false;
   return [...notice.text.matchAll(/\/(\d+)-(\w+)/g)].some(([, number, signature]) => {
     const generation = Number(number);
-    if (generation < generationInUse || generation >= keys.generations) return false;
+    if (
+      generation < Math.max(generationInUse, keys.retiredGenerations) ||
+      generation >= keys.generations
+    )
+      return false;
     return timingSafeEqual(sign(bodyOf(notice), keys, generation), Buffer.from(signature!, 'hex'));
   });
 }
