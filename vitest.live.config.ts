@@ -12,7 +12,7 @@ const SUITES = {
   smoke: '{failover,commands,recipes,readme-client,audit-bundle}',
   banking: '{audit-papers,audit-reports,bank*,blocks,deposit-*,erasure,loan*,notes*,statement*}',
   operations:
-    '{catch-up,certificates,founders,machines,members,moving-over,releases,repairs,rollbacks,rooms,runbook,skipped-release,tls-switch,unit-commands,upgrade}',
+    '{catch-up,certificates,founders,leaver,machines,members,moving-over,releases,repairs,rollbacks,rooms,runbook,skipped-release,tls-switch,unit-commands,upgrade}',
   cities: '{arbiter*,city-*,promote*,salvage*,superseded,way-back}',
   years: '{archive*,backup,bases,default-layout,growth,*keepers,spare-units}',
   witness: 'witness',

@@ -7,7 +7,15 @@ export type Role =
   | 'administrator'
   | 'lender'
   | 'compliance'
-  | 'overdrawer';
+  | 'overdrawer'
+  | 'onboarder';
+
+/**
+ * What the access log records of a grant's holder, who otherwise has its orders to the service Bank logged.
+ * `off` leaves out draws, repayments and fees. `on` adds the holder's transfers and reads. `required` also
+ * refuses the holder while the log has no space.
+ */
+export type GrantLogging = 'off' | 'on' | 'required';
 
 /** A range of account codes, within 1 to 65535. Both ends are included. */
 export interface CodeRange {
@@ -23,7 +31,7 @@ export interface NewGrant {
   readonly name: string;
   readonly role: Role;
   /**
-   * Limits `reader`, `writer`, `lender`, `compliance` or `overdrawer` to these ledgers, at least
+   * Limits `reader`, `writer`, `lender`, `onboarder`, `compliance` or `overdrawer` to these ledgers, at least
    * one. @default all
    */
   readonly ledgers?: readonly number[] | undefined;
@@ -40,6 +48,8 @@ export interface NewGrant {
    * The maximum number of connections that each server accepts from this caller. @default no limit
    */
   readonly connections?: number | undefined;
+  /** @default that of the grant that this replaces, or `on` for a new grant to a token or a group */
+  readonly logging?: GrantLogging | undefined;
 }
 
 /** A role that a caller has, in one ledger or in all. */
@@ -55,6 +65,7 @@ export interface Grant {
   readonly transfersPerSecond: number;
   /** The caller's connection limit at each server, or 0 for no limit. */
   readonly connections: number;
+  readonly logging?: GrantLogging | undefined;
 }
 
 export interface Identity {
@@ -78,8 +89,16 @@ export interface Grants {
   readonly fourEyesStrict?: boolean;
   /** All grants, sorted by name, role and ledger. */
   readonly grants: readonly Grant[];
-  /** The administrators that are named in the answering server's configuration. */
+  /** The administrators that are named in the answering server's configuration, and still count. */
   readonly configuredAdministrators: readonly string[];
+  /** The names in each server's configuration. `ignoredNames` were revoked, or most servers have dropped them. */
+  readonly serverAdministrators?: readonly {
+    readonly serverId: number;
+    readonly names: readonly string[];
+    readonly ignoredNames: readonly string[];
+  }[];
+  /** The names that every server refuses. */
+  readonly revokedNames?: readonly string[];
   readonly waiting: readonly WaitingRequest[];
 }
 

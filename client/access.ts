@@ -24,7 +24,9 @@ const ROLES = [
   'lender',
   'compliance',
   'overdrawer',
+  'onboarder',
 ] as const;
+const LOGGINGS = [undefined, 'off', 'on', 'required'] as const;
 
 /** The descriptor of a method of the Access service that changes rights. */
 export interface RightsChange<Output extends DescMessage>
@@ -66,5 +68,7 @@ export function decodeGrants(bytes: Uint8Array): Grants {
 }
 
 function grantOf(grant: GrantMessage): Grant {
-  return { ...toApi(grant), role: ROLES[grant.role] ?? 'unspecified' };
+  const { logging: _, ...fields } = toApi(grant);
+  const logging = LOGGINGS[grant.logging];
+  return { ...fields, role: ROLES[grant.role] ?? 'unspecified', ...(logging && { logging }) };
 }

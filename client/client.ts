@@ -734,6 +734,17 @@ export class EvenkeelClient {
   }
 
   /**
+   * Deletes all grants of a name, and has every server refuse its calls, whatever its groups or a server's
+   * configuration allow. `undo` admits the name again, without its roles.
+   */
+  revokeName(
+    change: { readonly name: string; readonly undo?: boolean },
+    options: CallOptions = {},
+  ): Promise<{ readonly changed: boolean }> {
+    return this.#changeRights(Access.method.revokeName, change, options);
+  }
+
+  /**
    * Reserves a ledger for the bank: while grants are enforced, only the role `lender` may book on
    * the bank's internal accounts. `undo` opens them to all writers again.
    */

@@ -439,6 +439,8 @@ export interface Topology {
          * ledger is not reserved (`reserveLedger`) or grants are not enforced.
          */
         readonly unprotectedLedgers?: readonly number[];
+        /** A hash of each setting that all servers should agree on, by its path in the configuration. */
+        readonly securitySettings?: readonly { readonly name: string; readonly digest: number }[];
       }
     | undefined;
   /** The certificate that the answering server uses. Absent if it has no TLS. */

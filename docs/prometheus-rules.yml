@@ -143,6 +143,12 @@ groups:
         labels: { severity: ticket }
         annotations:
           summary: "The access log of {{ $labels.instance }} is filling up: run the backup with --access-log"
+      - alert: EvenkeelSecuritySettingsDiffer
+        expr: max by (job, cluster, setting) (evenkeel_security_setting_digest) != min by (job, cluster, setting) (evenkeel_security_setting_digest)
+        for: 30m
+        labels: { severity: ticket }
+        annotations:
+          summary: "The servers differ in {{ $labels.setting }}: 'evenkeel status' names them"
       - alert: EvenkeelServerAiling
         expr: evenkeel_ailing == 1
         for: 1m

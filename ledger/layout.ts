@@ -189,6 +189,11 @@ export const RuleVersion = {
    * the seal before the period. No ledger rule changes.
    */
   exportsFrontierAndOpening: 27,
+  /**
+   * From this version, the registry may have revoked names, the servers' configured administrators, logged
+   * grants and the role `onboarder`, and audit keys may be retired. No ledger rule changes.
+   */
+  accessControls: 27,
   /** The newest version that this release can apply. */
   last: 27,
 } as const;

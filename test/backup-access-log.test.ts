@@ -5,6 +5,7 @@ import { expect, it, onTestFinished } from 'vitest';
 import { AccessLog } from '../proto/evenkeel/v1/access_log_pb.ts';
 import { Access } from '../proto/evenkeel/v1/access_pb.ts';
 import { GuardedCluster, ROOT } from '../server/api/access/testing/cluster.ts';
+import { CALLS_BYTES_MAX } from '../server/api/access-log/limits.ts';
 import { finishedFiles, listSegments, segmentPath } from '../server/api/access-log/segments.ts';
 import { addAccessLog } from '../tools/backup/access-log.ts';
 import { BackupChain } from '../tools/backup/chain.ts';
@@ -38,7 +39,7 @@ it('a backup frees space in a full access log, but only once it has the files', 
   const oldest = lines.repeat(Math.ceil((2.5 * MIB) / lines.length));
   writeFileSync(segmentPath(calls, 1), oldest);
   for (const segment of [20_000, 30_000, 40_000]) writeFileSync(segmentPath(calls, segment), lines);
-  truncateSync(segmentPath(calls, 20_000), 768 * MIB);
+  truncateSync(segmentPath(calls, 20_000), CALLS_BYTES_MAX - 256 * MIB);
   truncateSync(segmentPath(calls, 30_000), 256 * MIB);
   const [first, ...sparse] = (await finishedFiles(calls)).map(({ name }) => `${name}.age`);
   await cluster.start(1, settings);

@@ -14,6 +14,8 @@ export interface GrantFlags {
   readonly codes?: readonly string[];
   readonly transfersPerSecond?: string;
   readonly connections?: string;
+  readonly logged?: true;
+  readonly unlogged?: true;
 }
 
 /** Validates the name and role of a grant, and that `--ledger` and `--codes` apply to that role. */
@@ -41,6 +43,7 @@ export function limitsOf(flags: GrantFlags): Omit<NewGrant, 'name' | 'role'> {
     codes: flags.codes?.flatMap((list) => list.split(',')).map((text) => parseCodes(text)),
     transfersPerSecond: limit('--transfers-per-second', flags.transfersPerSecond),
     connections: limit('--connections', flags.connections),
+    logging: flags.logged ? 'required' : flags.unlogged && 'off',
   };
 }
 

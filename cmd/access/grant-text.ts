@@ -9,12 +9,16 @@ const NOT_IN_FORCE =
 
 /**
  * Returns the identity and direct grants of `name`, in the form of a `whoami` response. An
- * administrator named in the server's configuration gets an unlimited administrator grant.
+ * administrator named in a server's configuration gets an unlimited administrator grant.
  */
 export function identityIn(all: Grants, name: string): Identity {
   const grants = all.grants.filter((grant) => grant.name === name);
   const isGranted = grants.some(({ role }) => role === 'administrator');
-  if (!isGranted && all.configuredAdministrators.includes(name))
+  const configured = [
+    all.configuredAdministrators,
+    ...(all.serverAdministrators ?? []).map(({ names }) => names),
+  ];
+  if (!isGranted && configured.flat().includes(name))
     grants.push(unlimitedGrant(name, 'administrator'));
   return { name, inForce: all.inForce, grants };
 }
@@ -53,10 +57,28 @@ export function grantsText(all: Grants, ledgers: readonly Ledger[]): string {
   return [
     all.grants.length === 0 ? 'there are no grants' : grantTable(all.grants, ledgers),
     `administrators by this server's configuration: ${all.configuredAdministrators.join(', ') || 'none'}`,
+    ...otherAdministratorLines(all),
+    ...(all.revokedNames?.length ? [`revoked names: ${all.revokedNames.join(', ')}`] : []),
     all.inForce ? inForceText(all.fourEyes) : NOT_IN_FORCE,
     ...caveats(all),
     ...waiting,
   ].join('\n');
+}
+
+/** Returns a line for each name that is administrator on other servers only, or is configured but revoked or removed. */
+function otherAdministratorLines({
+  configuredAdministrators,
+  serverAdministrators = [],
+}: Grants): string[] {
+  return serverAdministrators.flatMap(({ serverId, names, ignoredNames }) => [
+    ...names
+      .filter((name) => !configuredAdministrators.includes(name))
+      .map((name) => `${name} is administrator by the configuration of server ${serverId}`),
+    ...ignoredNames.map(
+      (name) =>
+        `the configuration of server ${serverId} names ${name}, who is no longer administrator by it`,
+    ),
+  ]);
 }
 
 /**
@@ -75,13 +97,19 @@ export function inForceText(fourEyes: boolean): string {
 }
 
 function grantTable(grants: readonly Grant[], ledgers: readonly Ledger[]): string {
-  const rows = grants.map(({ name, role, ledger, codes, transfersPerSecond, connections }) => [
-    name,
-    role,
-    ledgers.find(({ number }) => number === ledger)?.currency ?? `${ledger || 'all'}`,
-    codes.map(({ first, last }) => (first === last ? first : `${first}-${last}`)).join() || 'all',
-    `${transfersPerSecond || '-'}`,
-    `${connections || '-'}`,
+  const rows = grants.map(
+    ({ name, role, ledger, codes, transfersPerSecond, connections, logging }) => [
+      name,
+      role,
+      ledgers.find(({ number }) => number === ledger)?.currency ?? `${ledger || 'all'}`,
+      codes.map(({ first, last }) => (first === last ? first : `${first}-${last}`)).join() || 'all',
+      `${transfersPerSecond || '-'}`,
+      `${connections || '-'}`,
+      logging ?? '-',
+    ],
+  );
+  return table([
+    ['name', 'role', 'ledger', 'codes', 'transfers/s', 'connections', 'logging'],
+    ...rows,
   ]);
-  return table([['name', 'role', 'ledger', 'codes', 'transfers/s', 'connections'], ...rows]);
 }

@@ -1,9 +1,8 @@
-import type { Command } from 'commander';
-import { Help } from 'commander';
+import { type Command, Help, Option } from 'commander';
 import type { EvenkeelClient, Ledger } from '../../client/index.ts';
 import { callsOf } from '../../server/api/access/rules.ts';
-import { ROLES, type Role } from '../../server/core/access/grant.ts';
-import { FailedError } from '../../tools/terminal/exit.ts';
+import { nameProblem, ROLES, type Role } from '../../server/core/access/grant.ts';
+import { FailedError, MisuseError } from '../../tools/terminal/exit.ts';
 import { addValue } from '../../tools/terminal/parse.ts';
 import { printOut } from '../../tools/terminal/show.ts';
 import { type ConnectionFlags, withClient, withConnection } from '../cluster/connect.ts';
@@ -21,6 +20,7 @@ const PURPOSES: Readonly<Record<Role, string>> = {
   lender: 'keep accounts, deposits and loans through the service Bank; cannot book directly',
   compliance: 'set and lift blocks, and erase notes; cannot move money',
   overdrawer: 'debit an account past its limit; this needs the role writer too',
+  onboarder: "open customers' current accounts through the service Bank, and nothing else",
 };
 
 const CALLS_CHARS_MAX = 74;
@@ -44,9 +44,25 @@ export function register(access: Command): void {
         addValue,
       )
       .option('--transfers-per-second <n>', 'rate limit, on each server')
-      .option('--connections <n>', 'connection limit, on each server'),
+      .option('--connections <n>', 'connection limit, on each server')
+      .option(
+        '--logged',
+        'log its transfers and reads, and refuse them while the access log has no space',
+      )
+      .addOption(
+        new Option(
+          '--unlogged',
+          'log only its decisions on loans, for a busy service (default for a new grant to a token or group: log transfers and reads while there is space)',
+        ).conflicts('logged'),
+      ),
   ).action(grant);
   withConnection(change('revoke')).action(revoke);
+  withConnection(
+    access
+      .command('revoke-name')
+      .argument('<name>', "as 'access whoami' shows it: cert:ann, token:ann")
+      .option('--undo', 'admit the name again, without its roles'),
+  ).action(revokeName);
 }
 
 function grant(name: string, role: string, flags: Flags): Promise<void> {
@@ -82,9 +98,10 @@ function revoke(name: string, role: string, flags: Flags): Promise<void> {
     const existing = await client.ledgers();
     const ledgers = grantLedgers(flags, existing);
     // Check first: `changed` is also false on a retry whose first attempt revoked the grant.
-    const { grants } = await client.grants();
-    const had = grants.some(
-      (one) => one.name === name && one.role === role && (ledgers?.includes(one.ledger) ?? true),
+    const all = await client.grants();
+    const { grants } = all;
+    const had = identityIn(all, name).grants.some(
+      (one) => one.role === role && (ledgers?.includes(one.ledger) ?? true),
     );
     const { changed } = await client.revoke({ ...holder, ledgers });
     if (changed || had) return reportRights(client, name, true, existing, flags);
@@ -96,6 +113,27 @@ function revoke(name: string, role: string, flags: Flags): Promise<void> {
         hint: `names are compared exactly: 'evenkeel access list' shows them${groupsText(grants, name)}`,
       },
     );
+  });
+}
+
+function revokeName(
+  name: string,
+  flags: ConnectionFlags & { readonly undo?: true },
+): Promise<void> {
+  const problem = nameProblem(name);
+  if (problem !== null) throw new MisuseError(problem);
+  return withClient(flags, async (client) => {
+    const roles = new Set(identityIn(await client.grants(), name).grants.map(({ role }) => role));
+    const { changed } = await client.revokeName({ name, undo: flags.undo ?? false });
+    const had =
+      roles.size > 0
+        ? `it had the roles ${[...roles].join(', ')}`
+        : "it had no grant of its own, so check its spelling in 'evenkeel access log'";
+    const state = flags.undo ? `${name} is admitted, without roles` : `all servers refuse ${name}`;
+    const text = changed
+      ? `from now on ${state}${flags.undo ? '' : `; ${had}`}`
+      : `as before, ${state}`;
+    printOut(flags, { name, changed, roles: [...roles], ok: true }, text);
   });
 }
 

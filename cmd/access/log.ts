@@ -4,18 +4,26 @@ import { escaped } from '../../server/api/access-log/format.ts';
 import { type RecordFilter, readRecords } from '../../server/api/access-log/records.ts';
 import type { LogSource } from '../../server/api/access-log/source.ts';
 import { verifyAccessLogs } from '../../server/api/access-log/verify.ts';
+import { archivedSources } from '../../tools/backup/archived-access-log.ts';
+import { openStore } from '../../tools/backup/store/open-store.ts';
 import { EXIT_FAILED, FailedError, MisuseError } from '../../tools/terminal/exit.ts';
 import { printing, printLine, printTable } from '../../tools/terminal/output.ts';
+import { parseId } from '../../tools/terminal/parse.ts';
 import { ProgressLine } from '../../tools/terminal/progress.ts';
 import { toJson } from '../../tools/terminal/show.ts';
 import { parseTimestamp } from '../../tools/terminal/time.ts';
 import { withServers } from '../cluster/connect.ts';
 import { withTimes } from '../ledger/filter.ts';
+import { type IdentityFlags, identitiesIn, identityOption } from '../options/backup-keys.ts';
 import { asList } from '../options/list.ts';
 import { type SourceFlags, withSources } from './log-sources.ts';
 import { RECORD_HEADER, recordRows, unreadText, verdictText } from './log-text.ts';
 
-interface Flags extends SourceFlags {
+interface Flags extends SourceFlags, IdentityFlags {
+  readonly transfer?: string;
+  readonly account?: string;
+  readonly customer?: string;
+  readonly backup?: string;
   readonly from?: string;
   readonly to?: string;
   readonly who?: readonly string[];
@@ -31,6 +39,11 @@ export function register(access: Command): void {
   const log = access.command('log');
   withTimes(asList(withServers(log)))
     .option('--who <names...>', 'only calls by these callers, such as cert:cards')
+    .option('--transfer <id>', 'only calls that sent this transfer')
+    .option('--account <id>', 'only calls that read this account, or gave an order for it')
+    .option('--customer <number>', "the same for a bank's customer, with all their accounts")
+    .option('--backup <place>', "also read the logs that 'backup --access-log' has archived there")
+    .addOption(identityOption())
     .addOption(
       new Option(
         '--data <folders...>',
@@ -41,22 +54,45 @@ export function register(access: Command): void {
       new Option(
         '--verify',
         "verify each log's hash chain, and compare it with what the other servers recorded of it",
-      ).conflicts(['from', 'to', 'who']),
+      ).conflicts(['from', 'to', 'who', 'transfer', 'account', 'customer', 'backup']),
     )
     .action((flags: Flags) => {
       const filter = filterOf(flags);
       return withSources(flags, (sources) =>
-        flags.verify ? verify(sources, flags) : list(sources, filter, flags),
+        flags.verify
+          ? verify(sources, flags)
+          : withArchived(flags, (archived) => list([...archived, ...sources], filter, flags)),
       );
     });
 }
 
-function filterOf({ from, to, who = [] }: Flags): RecordFilter {
+async function withArchived(
+  flags: Flags,
+  use: (sources: readonly LogSource[]) => Promise<void>,
+): Promise<void> {
+  if (flags.backup === undefined) return use([]);
+  const identities = await identitiesIn(flags);
+  const store = await openStore(flags.backup, new AbortController().signal);
+  try {
+    if ((await store.names('')).length === 0)
+      throw new MisuseError(`--backup: ${store.name} has no backup`);
+    await use(await archivedSources(store, identities));
+  } finally {
+    store.close();
+  }
+}
+
+function filterOf(flags: Flags): RecordFilter {
+  const { from, to, who = [] } = flags;
+  const ids = (['transfer', 'account', 'customer'] as const).flatMap((kind) =>
+    flags[kind] === undefined ? [] : [[kind, parseId(`--${kind}`, flags[kind])] as const],
+  );
+  const subject = ids.length === 0 ? undefined : Object.fromEntries(ids);
   const toMillis = (ns: bigint) => Number(ns / NS_PER_MS);
   const fromMs = from === undefined ? 0 : toMillis(parseTimestamp('--from', from));
   const toMs = to === undefined ? Infinity : toMillis(parseTimestamp('--to', to, 'end'));
   if (fromMs > toMs) throw new MisuseError(`--from ${from} is after --to ${to}`);
-  return { fromMs, toMs, names: who };
+  return { fromMs, toMs, names: who, subject };
 }
 
 async function list(

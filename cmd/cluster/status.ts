@@ -15,6 +15,7 @@ import {
   pollPastHandovers,
   stableReplicas,
 } from '../../tools/health/health.ts';
+import { securityDifferences } from '../../tools/health/security-settings.ts';
 import { standstillTexts } from '../../tools/health/standstill.ts';
 import { type TopologyResult, topologiesOf } from '../../tools/health/topology-result.ts';
 import { coloured } from '../../tools/terminal/colour.ts';
@@ -146,6 +147,7 @@ export function statusText(results: readonly TopologyResult[]): string {
     upgradeText(topologies),
     aheadText(topologies),
     ...tlsWarnings(topologies),
+    ...securityDifferences(topologies),
     ...topologies.flatMap(({ serverId, access, archive }) =>
       [...(access?.troubles ?? []), ...(archive?.problems ?? [])].map(
         (text) => `server ${serverId}: ${text}`,

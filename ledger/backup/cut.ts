@@ -34,7 +34,9 @@ export const BackupFormat = {
   reserved: 5,
   /** The format for a cluster in which roles are granted to groups of callers. */
   groups: 5,
-  last: 5,
+  /** The format for a cluster with a revoked name, a grant with a logging setting, or the role `onboarder`. */
+  accessControls: 6,
+  last: 6,
 } as const;
 
 /**

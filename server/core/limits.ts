@@ -730,6 +730,11 @@ export const GRANTS_MAX = 8_192;
  */
 export const GRANTS_PER_NAME_MAX = 256;
 /**
+ * Maximum number of revoked caller names in a cluster. Changing it needs a new kind of log entry, or two
+ * releases would compute different rights.
+ */
+export const REVOKED_NAMES_MAX = 8_192;
+/**
  * Maximum number of code ranges to which one access grant can be restricted. Changing it needs a
  * new kind of log entry, or two releases would compute different rights.
  */

@@ -31,6 +31,7 @@ const METHODS: Readonly<Record<string, readonly string[]>> = {
     'grants',
     'grant',
     'revoke',
+    'revokeName',
     'reserveLedger',
     'enableRights',
     'approve',

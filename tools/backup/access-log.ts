@@ -6,6 +6,9 @@ import type { FileStore } from '../../server/system/store/store.ts';
 import { ENCRYPTED_SUFFIX } from './cut-index.ts';
 import type { Recipients } from './keys.ts';
 
+/** The folder of a backup that holds the servers' access logs. */
+export const ACCESS_LOG_ARCHIVE = 'access-log';
+
 /** A server whose access log is to be backed up. */
 export interface LoggingServer {
   readonly id: number;
@@ -33,7 +36,7 @@ export async function addAccessLog(
   const { id, address, calls } = server;
   const trim = (storedThrough: string) =>
     calls.call(address, AccessLog.method.trimAccessLog, { storedThrough }, PAGE_MS_MAX);
-  const folder = `access-log/server-${id}`;
+  const folder = `${ACCESS_LOG_ARCHIVE}/server-${id}`;
   const suffix = recipients === undefined ? '' : ENCRYPTED_SUFFIX;
   const stored = new Set(await store.names(folder));
   const { files } = await trim('');

@@ -10,7 +10,7 @@ import type { Message, UnknownEnum } from "@bufbuild/protobuf";
  * Describes the file evenkeel/v1/access.proto.
  */
 export const file_evenkeel_v1_access: GenFile = /*@__PURE__*/
-  fileDesc("ChhldmVua2VlbC92MS9hY2Nlc3MucHJvdG8SC2V2ZW5rZWVsLnYxIigKCUNvZGVSYW5nZRINCgVmaXJzdBgBIAEoDRIMCgRsYXN0GAIgASgNIqYBCgVHcmFudBIMCgRuYW1lGAEgASgJEiUKBHJvbGUYAiABKA4yFy5ldmVua2VlbC52MS5BY2Nlc3NSb2xlEg4KBmxlZGdlchgDIAEoDRIlCgVjb2RlcxgEIAMoCzIWLmV2ZW5rZWVsLnYxLkNvZGVSYW5nZRIcChR0cmFuc2ZlcnNfcGVyX3NlY29uZBgFIAEoDRITCgtjb25uZWN0aW9ucxgGIAEoDSIPCg1XaG9BbUlSZXF1ZXN0IlQKDldob0FtSVJlc3BvbnNlEgwKBG5hbWUYASABKAkSEAoIaW5fZm9yY2UYAiABKAgSIgoGZ3JhbnRzGAMgAygLMhIuZXZlbmtlZWwudjEuR3JhbnQiEwoRTGlzdEdyYW50c1JlcXVlc3QiyAEKEkxpc3RHcmFudHNSZXNwb25zZRIQCghpbl9mb3JjZRgBIAEoCBIRCglmb3VyX2V5ZXMYAiABKAgSIgoGZ3JhbnRzGAMgAygLMhIuZXZlbmtlZWwudjEuR3JhbnQSIQoZY29uZmlndXJlZF9hZG1pbmlzdHJhdG9ycxgEIAMoCRIsCgd3YWl0aW5nGAUgAygLMhsuZXZlbmtlZWwudjEuV2FpdGluZ1JlcXVlc3QSGAoQZm91cl9leWVzX3N0cmljdBgGIAEoCCJbCg5XYWl0aW5nUmVxdWVzdBIOCgZudW1iZXIYASABKA0SDAoEdGV4dBgCIAEoCRIQCghhc2tlZF9ieRgDIAEoCRIZChFleHBpcmVzX3RpbWVzdGFtcBgEIAEoBiKyAQoQR3JhbnRSb2xlUmVxdWVzdBIMCgRuYW1lGAEgASgJEiUKBHJvbGUYAiABKA4yFy5ldmVua2VlbC52MS5BY2Nlc3NSb2xlEg8KB2xlZGdlcnMYAyADKA0SJQoFY29kZXMYBCADKAsyFi5ldmVua2VlbC52MS5Db2RlUmFuZ2USHAoUdHJhbnNmZXJzX3Blcl9zZWNvbmQYBSABKA0SEwoLY29ubmVjdGlvbnMYBiABKA0iJAoRR3JhbnRSb2xlUmVzcG9uc2USDwoHY2hhbmdlZBgBIAEoCCJZChFSZXZva2VSb2xlUmVxdWVzdBIMCgRuYW1lGAEgASgJEiUKBHJvbGUYAiABKA4yFy5ldmVua2VlbC52MS5BY2Nlc3NSb2xlEg8KB2xlZGdlcnMYAyADKA0iJQoSUmV2b2tlUm9sZVJlc3BvbnNlEg8KB2NoYW5nZWQYASABKAgiNAoUUmVzZXJ2ZUxlZGdlclJlcXVlc3QSDgoGbGVkZ2VyGAEgASgNEgwKBHVuZG8YAiABKAgiKAoVUmVzZXJ2ZUxlZGdlclJlc3BvbnNlEg8KB2NoYW5nZWQYASABKAgiPAoTRW5hYmxlUmlnaHRzUmVxdWVzdBISCgprZWVwX2xvY2FsGAEgASgIEhEKCWZvdXJfZXllcxgCIAEoCCInChRFbmFibGVSaWdodHNSZXNwb25zZRIPCgdjaGFuZ2VkGAEgASgIIiAKDkFwcHJvdmVSZXF1ZXN0Eg4KBm51bWJlchgBIAEoDSJMCg9BcHByb3ZlUmVzcG9uc2USDAoEdGV4dBgBIAEoCRIrCgZjaGFuZ2UYAiABKAsyGy5ldmVua2VlbC52MS5BcHByb3ZlZENoYW5nZSKOAQoOQXBwcm92ZWRDaGFuZ2USFwoPYWRkZWRfc2VydmVyX2lkGAEgASgNEhoKEnJlbW92ZWRfc2VydmVyX2lkcxgCIAMoDRIkCgVtb3ZlcxgDIAMoCzIVLmV2ZW5rZWVsLnYxLlVuaXRHb2FsEg8KB2tlZXBlcnMYBCADKA0SEAoIc3Vydml2ZXMYBSABKAkiMgoIVW5pdEdvYWwSDwoHdW5pdF9pZBgBIAEoDRIVCg10b19zZXJ2ZXJfaWRzGAIgAygNIh8KDVJlamVjdFJlcXVlc3QSDgoGbnVtYmVyGAEgASgNIh4KDlJlamVjdFJlc3BvbnNlEgwKBHRleHQYASABKAkiFQoTR2V0UmVhZGluZXNzUmVxdWVzdCJrChRHZXRSZWFkaW5lc3NSZXNwb25zZRIRCglzZXJ2ZXJfaWQYASABKA0SKAogc3BlYWtzX3BsYWludGV4dF9iZXlvbmRfbG9vcGJhY2sYAiABKAgSFgoOYWRtaW5pc3RyYXRvcnMYAyADKAkq+wEKCkFjY2Vzc1JvbGUSGwoXQUNDRVNTX1JPTEVfVU5TUEVDSUZJRUQQABIWChJBQ0NFU1NfUk9MRV9SRUFERVIQARIWChJBQ0NFU1NfUk9MRV9XUklURVIQAhIYChRBQ0NFU1NfUk9MRV9PUEVSQVRPUhADEhcKE0FDQ0VTU19ST0xFX0FVRElUT1IQBBIdChlBQ0NFU1NfUk9MRV9BRE1JTklTVFJBVE9SEAUSFgoSQUNDRVNTX1JPTEVfTEVOREVSEAYSGgoWQUNDRVNTX1JPTEVfQ09NUExJQU5DRRAHEhoKFkFDQ0VTU19ST0xFX09WRVJEUkFXRVIQCDLABQoGQWNjZXNzEkEKBldob0FtSRIaLmV2ZW5rZWVsLnYxLldob0FtSVJlcXVlc3QaGy5ldmVua2VlbC52MS5XaG9BbUlSZXNwb25zZRJNCgpMaXN0R3JhbnRzEh4uZXZlbmtlZWwudjEuTGlzdEdyYW50c1JlcXVlc3QaHy5ldmVua2VlbC52MS5MaXN0R3JhbnRzUmVzcG9uc2USSgoJR3JhbnRSb2xlEh0uZXZlbmtlZWwudjEuR3JhbnRSb2xlUmVxdWVzdBoeLmV2ZW5rZWVsLnYxLkdyYW50Um9sZVJlc3BvbnNlEk0KClJldm9rZVJvbGUSHi5ldmVua2VlbC52MS5SZXZva2VSb2xlUmVxdWVzdBofLmV2ZW5rZWVsLnYxLlJldm9rZVJvbGVSZXNwb25zZRJWCg1SZXNlcnZlTGVkZ2VyEiEuZXZlbmtlZWwudjEuUmVzZXJ2ZUxlZGdlclJlcXVlc3QaIi5ldmVua2VlbC52MS5SZXNlcnZlTGVkZ2VyUmVzcG9uc2USUwoMRW5hYmxlUmlnaHRzEiAuZXZlbmtlZWwudjEuRW5hYmxlUmlnaHRzUmVxdWVzdBohLmV2ZW5rZWVsLnYxLkVuYWJsZVJpZ2h0c1Jlc3BvbnNlEkQKB0FwcHJvdmUSGy5ldmVua2VlbC52MS5BcHByb3ZlUmVxdWVzdBocLmV2ZW5rZWVsLnYxLkFwcHJvdmVSZXNwb25zZRJBCgZSZWplY3QSGi5ldmVua2VlbC52MS5SZWplY3RSZXF1ZXN0GhsuZXZlbmtlZWwudjEuUmVqZWN0UmVzcG9uc2USUwoMR2V0UmVhZGluZXNzEiAuZXZlbmtlZWwudjEuR2V0UmVhZGluZXNzUmVxdWVzdBohLmV2ZW5rZWVsLnYxLkdldFJlYWRpbmVzc1Jlc3BvbnNlQjQKC2V2ZW5rZWVsLnYxQgtBY2Nlc3NQcm90b1ABWhZldmVua2VlbC92MTtldmVua2VlbHYxYgZwcm90bzM");
+  fileDesc("ChhldmVua2VlbC92MS9hY2Nlc3MucHJvdG8SC2V2ZW5rZWVsLnYxIigKCUNvZGVSYW5nZRINCgVmaXJzdBgBIAEoDRIMCgRsYXN0GAIgASgNItIBCgVHcmFudBIMCgRuYW1lGAEgASgJEiUKBHJvbGUYAiABKA4yFy5ldmVua2VlbC52MS5BY2Nlc3NSb2xlEg4KBmxlZGdlchgDIAEoDRIlCgVjb2RlcxgEIAMoCzIWLmV2ZW5rZWVsLnYxLkNvZGVSYW5nZRIcChR0cmFuc2ZlcnNfcGVyX3NlY29uZBgFIAEoDRITCgtjb25uZWN0aW9ucxgGIAEoDRIqCgdsb2dnaW5nGAcgASgOMhkuZXZlbmtlZWwudjEuR3JhbnRMb2dnaW5nIg8KDVdob0FtSVJlcXVlc3QiVAoOV2hvQW1JUmVzcG9uc2USDAoEbmFtZRgBIAEoCRIQCghpbl9mb3JjZRgCIAEoCBIiCgZncmFudHMYAyADKAsyEi5ldmVua2VlbC52MS5HcmFudCITChFMaXN0R3JhbnRzUmVxdWVzdCKhAgoSTGlzdEdyYW50c1Jlc3BvbnNlEhAKCGluX2ZvcmNlGAEgASgIEhEKCWZvdXJfZXllcxgCIAEoCBIiCgZncmFudHMYAyADKAsyEi5ldmVua2VlbC52MS5HcmFudBIhChljb25maWd1cmVkX2FkbWluaXN0cmF0b3JzGAQgAygJEiwKB3dhaXRpbmcYBSADKAsyGy5ldmVua2VlbC52MS5XYWl0aW5nUmVxdWVzdBIYChBmb3VyX2V5ZXNfc3RyaWN0GAYgASgIEkAKFXNlcnZlcl9hZG1pbmlzdHJhdG9ycxgHIAMoCzIhLmV2ZW5rZWVsLnYxLlNlcnZlckFkbWluaXN0cmF0b3JzEhUKDXJldm9rZWRfbmFtZXMYCCADKAkiTwoUU2VydmVyQWRtaW5pc3RyYXRvcnMSEQoJc2VydmVyX2lkGAEgASgNEg0KBW5hbWVzGAIgAygJEhUKDWlnbm9yZWRfbmFtZXMYAyADKAkiWwoOV2FpdGluZ1JlcXVlc3QSDgoGbnVtYmVyGAEgASgNEgwKBHRleHQYAiABKAkSEAoIYXNrZWRfYnkYAyABKAkSGQoRZXhwaXJlc190aW1lc3RhbXAYBCABKAYi3gEKEEdyYW50Um9sZVJlcXVlc3QSDAoEbmFtZRgBIAEoCRIlCgRyb2xlGAIgASgOMhcuZXZlbmtlZWwudjEuQWNjZXNzUm9sZRIPCgdsZWRnZXJzGAMgAygNEiUKBWNvZGVzGAQgAygLMhYuZXZlbmtlZWwudjEuQ29kZVJhbmdlEhwKFHRyYW5zZmVyc19wZXJfc2Vjb25kGAUgASgNEhMKC2Nvbm5lY3Rpb25zGAYgASgNEioKB2xvZ2dpbmcYByABKA4yGS5ldmVua2VlbC52MS5HcmFudExvZ2dpbmciJAoRR3JhbnRSb2xlUmVzcG9uc2USDwoHY2hhbmdlZBgBIAEoCCJZChFSZXZva2VSb2xlUmVxdWVzdBIMCgRuYW1lGAEgASgJEiUKBHJvbGUYAiABKA4yFy5ldmVua2VlbC52MS5BY2Nlc3NSb2xlEg8KB2xlZGdlcnMYAyADKA0iJQoSUmV2b2tlUm9sZVJlc3BvbnNlEg8KB2NoYW5nZWQYASABKAgiLwoRUmV2b2tlTmFtZVJlcXVlc3QSDAoEbmFtZRgBIAEoCRIMCgR1bmRvGAIgASgIIiUKElJldm9rZU5hbWVSZXNwb25zZRIPCgdjaGFuZ2VkGAEgASgIIjQKFFJlc2VydmVMZWRnZXJSZXF1ZXN0Eg4KBmxlZGdlchgBIAEoDRIMCgR1bmRvGAIgASgIIigKFVJlc2VydmVMZWRnZXJSZXNwb25zZRIPCgdjaGFuZ2VkGAEgASgIIjwKE0VuYWJsZVJpZ2h0c1JlcXVlc3QSEgoKa2VlcF9sb2NhbBgBIAEoCBIRCglmb3VyX2V5ZXMYAiABKAgiJwoURW5hYmxlUmlnaHRzUmVzcG9uc2USDwoHY2hhbmdlZBgBIAEoCCIgCg5BcHByb3ZlUmVxdWVzdBIOCgZudW1iZXIYASABKA0iTAoPQXBwcm92ZVJlc3BvbnNlEgwKBHRleHQYASABKAkSKwoGY2hhbmdlGAIgASgLMhsuZXZlbmtlZWwudjEuQXBwcm92ZWRDaGFuZ2UijgEKDkFwcHJvdmVkQ2hhbmdlEhcKD2FkZGVkX3NlcnZlcl9pZBgBIAEoDRIaChJyZW1vdmVkX3NlcnZlcl9pZHMYAiADKA0SJAoFbW92ZXMYAyADKAsyFS5ldmVua2VlbC52MS5Vbml0R29hbBIPCgdrZWVwZXJzGAQgAygNEhAKCHN1cnZpdmVzGAUgASgJIjIKCFVuaXRHb2FsEg8KB3VuaXRfaWQYASABKA0SFQoNdG9fc2VydmVyX2lkcxgCIAMoDSIfCg1SZWplY3RSZXF1ZXN0Eg4KBm51bWJlchgBIAEoDSIeCg5SZWplY3RSZXNwb25zZRIMCgR0ZXh0GAEgASgJIhUKE0dldFJlYWRpbmVzc1JlcXVlc3QiawoUR2V0UmVhZGluZXNzUmVzcG9uc2USEQoJc2VydmVyX2lkGAEgASgNEigKIHNwZWFrc19wbGFpbnRleHRfYmV5b25kX2xvb3BiYWNrGAIgASgIEhYKDmFkbWluaXN0cmF0b3JzGAMgAygJKpYCCgpBY2Nlc3NSb2xlEhsKF0FDQ0VTU19ST0xFX1VOU1BFQ0lGSUVEEAASFgoSQUNDRVNTX1JPTEVfUkVBREVSEAESFgoSQUNDRVNTX1JPTEVfV1JJVEVSEAISGAoUQUNDRVNTX1JPTEVfT1BFUkFUT1IQAxIXChNBQ0NFU1NfUk9MRV9BVURJVE9SEAQSHQoZQUNDRVNTX1JPTEVfQURNSU5JU1RSQVRPUhAFEhYKEkFDQ0VTU19ST0xFX0xFTkRFUhAGEhoKFkFDQ0VTU19ST0xFX0NPTVBMSUFOQ0UQBxIaChZBQ0NFU1NfUk9MRV9PVkVSRFJBV0VSEAgSGQoVQUNDRVNTX1JPTEVfT05CT0FSREVSEAkqdgoMR3JhbnRMb2dnaW5nEh0KGUdSQU5UX0xPR0dJTkdfVU5TUEVDSUZJRUQQABIVChFHUkFOVF9MT0dHSU5HX09GRhABEhQKEEdSQU5UX0xPR0dJTkdfT04QAhIaChZHUkFOVF9MT0dHSU5HX1JFUVVJUkVEEAMyjwYKBkFjY2VzcxJBCgZXaG9BbUkSGi5ldmVua2VlbC52MS5XaG9BbUlSZXF1ZXN0GhsuZXZlbmtlZWwudjEuV2hvQW1JUmVzcG9uc2USTQoKTGlzdEdyYW50cxIeLmV2ZW5rZWVsLnYxLkxpc3RHcmFudHNSZXF1ZXN0Gh8uZXZlbmtlZWwudjEuTGlzdEdyYW50c1Jlc3BvbnNlEkoKCUdyYW50Um9sZRIdLmV2ZW5rZWVsLnYxLkdyYW50Um9sZVJlcXVlc3QaHi5ldmVua2VlbC52MS5HcmFudFJvbGVSZXNwb25zZRJNCgpSZXZva2VSb2xlEh4uZXZlbmtlZWwudjEuUmV2b2tlUm9sZVJlcXVlc3QaHy5ldmVua2VlbC52MS5SZXZva2VSb2xlUmVzcG9uc2USTQoKUmV2b2tlTmFtZRIeLmV2ZW5rZWVsLnYxLlJldm9rZU5hbWVSZXF1ZXN0Gh8uZXZlbmtlZWwudjEuUmV2b2tlTmFtZVJlc3BvbnNlElYKDVJlc2VydmVMZWRnZXISIS5ldmVua2VlbC52MS5SZXNlcnZlTGVkZ2VyUmVxdWVzdBoiLmV2ZW5rZWVsLnYxLlJlc2VydmVMZWRnZXJSZXNwb25zZRJTCgxFbmFibGVSaWdodHMSIC5ldmVua2VlbC52MS5FbmFibGVSaWdodHNSZXF1ZXN0GiEuZXZlbmtlZWwudjEuRW5hYmxlUmlnaHRzUmVzcG9uc2USRAoHQXBwcm92ZRIbLmV2ZW5rZWVsLnYxLkFwcHJvdmVSZXF1ZXN0GhwuZXZlbmtlZWwudjEuQXBwcm92ZVJlc3BvbnNlEkEKBlJlamVjdBIaLmV2ZW5rZWVsLnYxLlJlamVjdFJlcXVlc3QaGy5ldmVua2VlbC52MS5SZWplY3RSZXNwb25zZRJTCgxHZXRSZWFkaW5lc3MSIC5ldmVua2VlbC52MS5HZXRSZWFkaW5lc3NSZXF1ZXN0GiEuZXZlbmtlZWwudjEuR2V0UmVhZGluZXNzUmVzcG9uc2VCNAoLZXZlbmtlZWwudjFCC0FjY2Vzc1Byb3RvUAFaFmV2ZW5rZWVsL3YxO2V2ZW5rZWVsdjFiBnByb3RvMw");
 
 /**
  * An inclusive range of account codes, within 1 to 65535.
@@ -77,6 +77,11 @@ export type Grant = Message<"evenkeel.v1.Grant"> & {
    * @generated from field: uint32 connections = 6;
    */
   connections: number;
+
+  /**
+   * @generated from field: evenkeel.v1.GrantLogging logging = 7;
+   */
+  logging: GrantLogging;
 };
 
 /**
@@ -166,7 +171,7 @@ export type ListGrantsResponse = Message<"evenkeel.v1.ListGrantsResponse"> & {
   grants: Grant[];
 
   /**
-   * The administrators in the answering server's configuration.
+   * The administrators in the answering server's configuration, without those that no longer count.
    *
    * @generated from field: repeated string configured_administrators = 4;
    */
@@ -184,6 +189,18 @@ export type ListGrantsResponse = Message<"evenkeel.v1.ListGrantsResponse"> & {
    * @generated from field: bool four_eyes_strict = 6;
    */
   fourEyesStrict: boolean;
+
+  /**
+   * What each server's configuration names, as it has last reported. Empty while rights are not in force.
+   *
+   * @generated from field: repeated evenkeel.v1.ServerAdministrators server_administrators = 7;
+   */
+  serverAdministrators: ServerAdministrators[];
+
+  /**
+   * @generated from field: repeated string revoked_names = 8;
+   */
+  revokedNames: string[];
 };
 
 /**
@@ -192,6 +209,37 @@ export type ListGrantsResponse = Message<"evenkeel.v1.ListGrantsResponse"> & {
  */
 export const ListGrantsResponseSchema: GenMessage<ListGrantsResponse> = /*@__PURE__*/
   messageDesc(file_evenkeel_v1_access, 5);
+
+/**
+ * @generated from message evenkeel.v1.ServerAdministrators
+ */
+export type ServerAdministrators = Message<"evenkeel.v1.ServerAdministrators"> & {
+  /**
+   * @generated from field: uint32 server_id = 1;
+   */
+  serverId: number;
+
+  /**
+   * The names that are administrators on this server.
+   *
+   * @generated from field: repeated string names = 2;
+   */
+  names: string[];
+
+  /**
+   * The names that don't count, because they were revoked, or most servers have dropped them.
+   *
+   * @generated from field: repeated string ignored_names = 3;
+   */
+  ignoredNames: string[];
+};
+
+/**
+ * Describes the message evenkeel.v1.ServerAdministrators.
+ * Use `create(ServerAdministratorsSchema)` to create a new message.
+ */
+export const ServerAdministratorsSchema: GenMessage<ServerAdministrators> = /*@__PURE__*/
+  messageDesc(file_evenkeel_v1_access, 6);
 
 /**
  * @generated from message evenkeel.v1.WaitingRequest
@@ -227,11 +275,11 @@ export type WaitingRequest = Message<"evenkeel.v1.WaitingRequest"> & {
  * Use `create(WaitingRequestSchema)` to create a new message.
  */
 export const WaitingRequestSchema: GenMessage<WaitingRequest> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_access, 6);
+  messageDesc(file_evenkeel_v1_access, 7);
 
 /**
  * The fields have the same meaning as in Grant. The roles reader and writer can be limited to
- * ledgers and account codes, and the roles lender and compliance to ledgers.
+ * ledgers and account codes, and the roles lender, onboarder and compliance to ledgers.
  *
  * @generated from message evenkeel.v1.GrantRoleRequest
  */
@@ -267,6 +315,14 @@ export type GrantRoleRequest = Message<"evenkeel.v1.GrantRoleRequest"> & {
    * @generated from field: uint32 connections = 6;
    */
   connections: number;
+
+  /**
+   * If it is left out, a grant keeps the setting of the one that it replaces, and a new grant to a token or a
+   * group gets GRANT_LOGGING_ON. It needs cluster version 27.
+   *
+   * @generated from field: evenkeel.v1.GrantLogging logging = 7;
+   */
+  logging: GrantLogging;
 };
 
 /**
@@ -274,7 +330,7 @@ export type GrantRoleRequest = Message<"evenkeel.v1.GrantRoleRequest"> & {
  * Use `create(GrantRoleRequestSchema)` to create a new message.
  */
 export const GrantRoleRequestSchema: GenMessage<GrantRoleRequest> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_access, 7);
+  messageDesc(file_evenkeel_v1_access, 8);
 
 /**
  * @generated from message evenkeel.v1.GrantRoleResponse
@@ -293,7 +349,7 @@ export type GrantRoleResponse = Message<"evenkeel.v1.GrantRoleResponse"> & {
  * Use `create(GrantRoleResponseSchema)` to create a new message.
  */
 export const GrantRoleResponseSchema: GenMessage<GrantRoleResponse> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_access, 8);
+  messageDesc(file_evenkeel_v1_access, 9);
 
 /**
  * @generated from message evenkeel.v1.RevokeRoleRequest
@@ -322,7 +378,7 @@ export type RevokeRoleRequest = Message<"evenkeel.v1.RevokeRoleRequest"> & {
  * Use `create(RevokeRoleRequestSchema)` to create a new message.
  */
 export const RevokeRoleRequestSchema: GenMessage<RevokeRoleRequest> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_access, 9);
+  messageDesc(file_evenkeel_v1_access, 10);
 
 /**
  * @generated from message evenkeel.v1.RevokeRoleResponse
@@ -341,7 +397,50 @@ export type RevokeRoleResponse = Message<"evenkeel.v1.RevokeRoleResponse"> & {
  * Use `create(RevokeRoleResponseSchema)` to create a new message.
  */
 export const RevokeRoleResponseSchema: GenMessage<RevokeRoleResponse> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_access, 10);
+  messageDesc(file_evenkeel_v1_access, 11);
+
+/**
+ * @generated from message evenkeel.v1.RevokeNameRequest
+ */
+export type RevokeNameRequest = Message<"evenkeel.v1.RevokeNameRequest"> & {
+  /**
+   * @generated from field: string name = 1;
+   */
+  name: string;
+
+  /**
+   * Admit the name again. It gets none of its roles back.
+   *
+   * @generated from field: bool undo = 2;
+   */
+  undo: boolean;
+};
+
+/**
+ * Describes the message evenkeel.v1.RevokeNameRequest.
+ * Use `create(RevokeNameRequestSchema)` to create a new message.
+ */
+export const RevokeNameRequestSchema: GenMessage<RevokeNameRequest> = /*@__PURE__*/
+  messageDesc(file_evenkeel_v1_access, 12);
+
+/**
+ * @generated from message evenkeel.v1.RevokeNameResponse
+ */
+export type RevokeNameResponse = Message<"evenkeel.v1.RevokeNameResponse"> & {
+  /**
+   * False if the name was already in the requested state.
+   *
+   * @generated from field: bool changed = 1;
+   */
+  changed: boolean;
+};
+
+/**
+ * Describes the message evenkeel.v1.RevokeNameResponse.
+ * Use `create(RevokeNameResponseSchema)` to create a new message.
+ */
+export const RevokeNameResponseSchema: GenMessage<RevokeNameResponse> = /*@__PURE__*/
+  messageDesc(file_evenkeel_v1_access, 13);
 
 /**
  * @generated from message evenkeel.v1.ReserveLedgerRequest
@@ -365,7 +464,7 @@ export type ReserveLedgerRequest = Message<"evenkeel.v1.ReserveLedgerRequest"> &
  * Use `create(ReserveLedgerRequestSchema)` to create a new message.
  */
 export const ReserveLedgerRequestSchema: GenMessage<ReserveLedgerRequest> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_access, 11);
+  messageDesc(file_evenkeel_v1_access, 14);
 
 /**
  * @generated from message evenkeel.v1.ReserveLedgerResponse
@@ -384,7 +483,7 @@ export type ReserveLedgerResponse = Message<"evenkeel.v1.ReserveLedgerResponse">
  * Use `create(ReserveLedgerResponseSchema)` to create a new message.
  */
 export const ReserveLedgerResponseSchema: GenMessage<ReserveLedgerResponse> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_access, 12);
+  messageDesc(file_evenkeel_v1_access, 15);
 
 /**
  * @generated from message evenkeel.v1.EnableRightsRequest
@@ -412,7 +511,7 @@ export type EnableRightsRequest = Message<"evenkeel.v1.EnableRightsRequest"> & {
  * Use `create(EnableRightsRequestSchema)` to create a new message.
  */
 export const EnableRightsRequestSchema: GenMessage<EnableRightsRequest> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_access, 13);
+  messageDesc(file_evenkeel_v1_access, 16);
 
 /**
  * @generated from message evenkeel.v1.EnableRightsResponse
@@ -431,7 +530,7 @@ export type EnableRightsResponse = Message<"evenkeel.v1.EnableRightsResponse"> &
  * Use `create(EnableRightsResponseSchema)` to create a new message.
  */
 export const EnableRightsResponseSchema: GenMessage<EnableRightsResponse> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_access, 14);
+  messageDesc(file_evenkeel_v1_access, 17);
 
 /**
  * @generated from message evenkeel.v1.ApproveRequest
@@ -448,7 +547,7 @@ export type ApproveRequest = Message<"evenkeel.v1.ApproveRequest"> & {
  * Use `create(ApproveRequestSchema)` to create a new message.
  */
 export const ApproveRequestSchema: GenMessage<ApproveRequest> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_access, 15);
+  messageDesc(file_evenkeel_v1_access, 18);
 
 /**
  * @generated from message evenkeel.v1.ApproveResponse
@@ -475,7 +574,7 @@ export type ApproveResponse = Message<"evenkeel.v1.ApproveResponse"> & {
  * Use `create(ApproveResponseSchema)` to create a new message.
  */
 export const ApproveResponseSchema: GenMessage<ApproveResponse> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_access, 16);
+  messageDesc(file_evenkeel_v1_access, 19);
 
 /**
  * A change of the cluster that continues after its approval. At most one of the fields is set.
@@ -520,7 +619,7 @@ export type ApprovedChange = Message<"evenkeel.v1.ApprovedChange"> & {
  * Use `create(ApprovedChangeSchema)` to create a new message.
  */
 export const ApprovedChangeSchema: GenMessage<ApprovedChange> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_access, 17);
+  messageDesc(file_evenkeel_v1_access, 20);
 
 /**
  * @generated from message evenkeel.v1.UnitGoal
@@ -542,7 +641,7 @@ export type UnitGoal = Message<"evenkeel.v1.UnitGoal"> & {
  * Use `create(UnitGoalSchema)` to create a new message.
  */
 export const UnitGoalSchema: GenMessage<UnitGoal> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_access, 18);
+  messageDesc(file_evenkeel_v1_access, 21);
 
 /**
  * @generated from message evenkeel.v1.RejectRequest
@@ -559,7 +658,7 @@ export type RejectRequest = Message<"evenkeel.v1.RejectRequest"> & {
  * Use `create(RejectRequestSchema)` to create a new message.
  */
 export const RejectRequestSchema: GenMessage<RejectRequest> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_access, 19);
+  messageDesc(file_evenkeel_v1_access, 22);
 
 /**
  * @generated from message evenkeel.v1.RejectResponse
@@ -578,7 +677,7 @@ export type RejectResponse = Message<"evenkeel.v1.RejectResponse"> & {
  * Use `create(RejectResponseSchema)` to create a new message.
  */
 export const RejectResponseSchema: GenMessage<RejectResponse> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_access, 20);
+  messageDesc(file_evenkeel_v1_access, 23);
 
 /**
  * @generated from message evenkeel.v1.GetReadinessRequest
@@ -591,7 +690,7 @@ export type GetReadinessRequest = Message<"evenkeel.v1.GetReadinessRequest"> & {
  * Use `create(GetReadinessRequestSchema)` to create a new message.
  */
 export const GetReadinessRequestSchema: GenMessage<GetReadinessRequest> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_access, 21);
+  messageDesc(file_evenkeel_v1_access, 24);
 
 /**
  * @generated from message evenkeel.v1.GetReadinessResponse
@@ -620,7 +719,7 @@ export type GetReadinessResponse = Message<"evenkeel.v1.GetReadinessResponse"> &
  * Use `create(GetReadinessResponseSchema)` to create a new message.
  */
 export const GetReadinessResponseSchema: GenMessage<GetReadinessResponse> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_access, 22);
+  messageDesc(file_evenkeel_v1_access, 25);
 
 /**
  * @generated from enum evenkeel.v1.AccessRole
@@ -688,6 +787,14 @@ export const AccessRole = {
    * @generated from enum value: ACCESS_ROLE_OVERDRAWER = 8;
    */
   OVERDRAWER: 8,
+
+  /**
+   * May open a customer's current account with Bank/OpenAccount, also in a reserved ledger. It needs cluster
+   * version 27.
+   *
+   * @generated from enum value: ACCESS_ROLE_ONBOARDER = 9;
+   */
+  ONBOARDER: 9,
 } as const;
 
 /**
@@ -700,6 +807,54 @@ export type AccessRole = (typeof AccessRole)[keyof typeof AccessRole] | UnknownE
  */
 export const AccessRoleSchema: GenEnum<AccessRole> = /*@__PURE__*/
   enumDesc(file_evenkeel_v1_access, 0);
+
+/**
+ * What the access log records of a grant's holder. The highest value among a caller's grants applies.
+ *
+ * @generated from enum evenkeel.v1.GrantLogging
+ */
+export const GrantLogging = {
+  /**
+   * The holder's orders to the service Bank, with their transfers.
+   *
+   * @generated from enum value: GRANT_LOGGING_UNSPECIFIED = 0;
+   */
+  UNSPECIFIED: 0,
+
+  /**
+   * Only the orders that are decisions, and no draws, repayments or fees.
+   *
+   * @generated from enum value: GRANT_LOGGING_OFF = 1;
+   */
+  OFF: 1,
+
+  /**
+   * Also the holder's own transfers, and the accounts that it reads. If the log has no space, it counts them.
+   *
+   * @generated from enum value: GRANT_LOGGING_ON = 2;
+   */
+  ON: 2,
+
+  /**
+   * The same, but if the log has no space, the holder's calls fail with `access_log_failed`.
+   *
+   * @generated from enum value: GRANT_LOGGING_REQUIRED = 3;
+   */
+  REQUIRED: 3,
+} as const;
+
+/**
+ * What the access log records of a grant's holder. The highest value among a caller's grants applies.
+ *
+ * @generated from enum evenkeel.v1.GrantLogging
+ */
+export type GrantLogging = (typeof GrantLogging)[keyof typeof GrantLogging] | UnknownEnum;
+
+/**
+ * Describes the enum evenkeel.v1.GrantLogging.
+ */
+export const GrantLoggingSchema: GenEnum<GrantLogging> = /*@__PURE__*/
+  enumDesc(file_evenkeel_v1_access, 1);
 
 /**
  * Manages who may do what. Until rights are enabled, every caller that can connect may do everything.
@@ -763,8 +918,9 @@ export const Access: GenService<{
     output: typeof GrantRoleResponseSchema;
   },
   /**
-   * Revokes a role, with effect on open streams too. Fails with FAILED_PRECONDITION:
-   * `last_administrator`, `granted_everywhere` or `configured_administrator`.
+   * Revokes a role, with effect on open streams too. An administrator loses the role even if a server's
+   * configuration names them. Fails with FAILED_PRECONDITION: `last_administrator`, `granted_everywhere`,
+   * or `configured_administrator` while rights are not in force or before cluster version 27.
    *
    * @generated from rpc evenkeel.v1.Access.RevokeRole
    */
@@ -772,6 +928,18 @@ export const Access: GenService<{
     methodKind: "unary";
     input: typeof RevokeRoleRequestSchema;
     output: typeof RevokeRoleResponseSchema;
+  },
+  /**
+   * Deletes all grants of a name, and has every server refuse its calls, whatever its groups or a server's
+   * configuration allow. Granting to it then fails with `name_revoked`. Fails with FAILED_PRECONDITION:
+   * `last_administrator`, or `release_too_old` before cluster version 27.
+   *
+   * @generated from rpc evenkeel.v1.Access.RevokeName
+   */
+  revokeName: {
+    methodKind: "unary";
+    input: typeof RevokeNameRequestSchema;
+    output: typeof RevokeNameResponseSchema;
   },
   /**
    * Reserves a ledger for the bank, or undoes the reservation. While rights are enforced, only the

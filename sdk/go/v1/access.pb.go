@@ -43,6 +43,9 @@ const (
 	AccessRole_ACCESS_ROLE_COMPLIANCE AccessRole = 7
 	// Lets a writer send transfers with the flag `overdrawing` from the accounts of this grant.
 	AccessRole_ACCESS_ROLE_OVERDRAWER AccessRole = 8
+	// May open a customer's current account with Bank/OpenAccount, also in a reserved ledger. It needs cluster
+	// version 27.
+	AccessRole_ACCESS_ROLE_ONBOARDER AccessRole = 9
 )
 
 // Enum value maps for AccessRole.
@@ -57,6 +60,7 @@ var (
 		6: "ACCESS_ROLE_LENDER",
 		7: "ACCESS_ROLE_COMPLIANCE",
 		8: "ACCESS_ROLE_OVERDRAWER",
+		9: "ACCESS_ROLE_ONBOARDER",
 	}
 	AccessRole_value = map[string]int32{
 		"ACCESS_ROLE_UNSPECIFIED":   0,
@@ -68,6 +72,7 @@ var (
 		"ACCESS_ROLE_LENDER":        6,
 		"ACCESS_ROLE_COMPLIANCE":    7,
 		"ACCESS_ROLE_OVERDRAWER":    8,
+		"ACCESS_ROLE_ONBOARDER":     9,
 	}
 )
 
@@ -96,6 +101,63 @@ func (x AccessRole) Number() protoreflect.EnumNumber {
 // Deprecated: Use AccessRole.Descriptor instead.
 func (AccessRole) EnumDescriptor() ([]byte, []int) {
 	return file_evenkeel_v1_access_proto_rawDescGZIP(), []int{0}
+}
+
+// What the access log records of a grant's holder. The highest value among a caller's grants applies.
+type GrantLogging int32
+
+const (
+	// The holder's orders to the service Bank, with their transfers.
+	GrantLogging_GRANT_LOGGING_UNSPECIFIED GrantLogging = 0
+	// Only the orders that are decisions, and no draws, repayments or fees.
+	GrantLogging_GRANT_LOGGING_OFF GrantLogging = 1
+	// Also the holder's own transfers, and the accounts that it reads. If the log has no space, it counts them.
+	GrantLogging_GRANT_LOGGING_ON GrantLogging = 2
+	// The same, but if the log has no space, the holder's calls fail with `access_log_failed`.
+	GrantLogging_GRANT_LOGGING_REQUIRED GrantLogging = 3
+)
+
+// Enum value maps for GrantLogging.
+var (
+	GrantLogging_name = map[int32]string{
+		0: "GRANT_LOGGING_UNSPECIFIED",
+		1: "GRANT_LOGGING_OFF",
+		2: "GRANT_LOGGING_ON",
+		3: "GRANT_LOGGING_REQUIRED",
+	}
+	GrantLogging_value = map[string]int32{
+		"GRANT_LOGGING_UNSPECIFIED": 0,
+		"GRANT_LOGGING_OFF":         1,
+		"GRANT_LOGGING_ON":          2,
+		"GRANT_LOGGING_REQUIRED":    3,
+	}
+)
+
+func (x GrantLogging) Enum() *GrantLogging {
+	p := new(GrantLogging)
+	*p = x
+	return p
+}
+
+func (x GrantLogging) String() string {
+	return protoimpl.X.EnumStringOf(x.Descriptor(), protoreflect.EnumNumber(x))
+}
+
+func (GrantLogging) Descriptor() protoreflect.EnumDescriptor {
+	return file_evenkeel_v1_access_proto_enumTypes[1].Descriptor()
+}
+
+func (GrantLogging) Type() protoreflect.EnumType {
+	return &file_evenkeel_v1_access_proto_enumTypes[1]
+}
+
+func (x GrantLogging) Number() protoreflect.EnumNumber {
+	return protoreflect.EnumNumber(x)
+}
+
+// Deprecated: Use GrantLogging.Descriptor instead.
+func (GrantLogging) EnumDescriptor() ([]byte, []int) {
+	return file_evenkeel_v1_access_proto_rawDescGZIP(), []int{1}
 }
 
 // An inclusive range of account codes, within 1 to 65535.
@@ -162,7 +224,8 @@ type Grant struct {
 	// The maximum transfers per second that each server accepts from this name. 0 means no limit.
 	TransfersPerSecond uint32 `protobuf:"varint,5,opt,name=transfers_per_second,json=transfersPerSecond,proto3" json:"transfers_per_second,omitempty"`
 	// The maximum number of connections that each server accepts from this name. 0 means no limit.
-	Connections   uint32 `protobuf:"varint,6,opt,name=connections,proto3" json:"connections,omitempty"`
+	Connections   uint32       `protobuf:"varint,6,opt,name=connections,proto3" json:"connections,omitempty"`
+	Logging       GrantLogging `protobuf:"varint,7,opt,name=logging,proto3,enum=evenkeel.v1.GrantLogging" json:"logging,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -237,6 +300,13 @@ func (x *Grant) GetConnections() uint32 {
 		return x.Connections
 	}
 	return 0
+}
+
+func (x *Grant) GetLogging() GrantLogging {
+	if x != nil {
+		return x.Logging
+	}
+	return GrantLogging_GRANT_LOGGING_UNSPECIFIED
 }
 
 type WhoAmIRequest struct {
@@ -380,14 +450,17 @@ type ListGrantsResponse struct {
 	FourEyes bool                   `protobuf:"varint,2,opt,name=four_eyes,json=fourEyes,proto3" json:"four_eyes,omitempty"`
 	// All grants, sorted by name, role and ledger.
 	Grants []*Grant `protobuf:"bytes,3,rep,name=grants,proto3" json:"grants,omitempty"`
-	// The administrators in the answering server's configuration.
+	// The administrators in the answering server's configuration, without those that no longer count.
 	ConfiguredAdministrators []string          `protobuf:"bytes,4,rep,name=configured_administrators,json=configuredAdministrators,proto3" json:"configured_administrators,omitempty"`
 	Waiting                  []*WaitingRequest `protobuf:"bytes,5,rep,name=waiting,proto3" json:"waiting,omitempty"`
 	// Whether a second person's approval (four eyes) is also needed for every grant and revoke, for
 	// Survive, and for the calls that move units. This begins with cluster version 19.
 	FourEyesStrict bool `protobuf:"varint,6,opt,name=four_eyes_strict,json=fourEyesStrict,proto3" json:"four_eyes_strict,omitempty"`
-	unknownFields  protoimpl.UnknownFields
-	sizeCache      protoimpl.SizeCache
+	// What each server's configuration names, as it has last reported. Empty while rights are not in force.
+	ServerAdministrators []*ServerAdministrators `protobuf:"bytes,7,rep,name=server_administrators,json=serverAdministrators,proto3" json:"server_administrators,omitempty"`
+	RevokedNames         []string                `protobuf:"bytes,8,rep,name=revoked_names,json=revokedNames,proto3" json:"revoked_names,omitempty"`
+	unknownFields        protoimpl.UnknownFields
+	sizeCache            protoimpl.SizeCache
 }
 
 func (x *ListGrantsResponse) Reset() {
@@ -462,6 +535,82 @@ func (x *ListGrantsResponse) GetFourEyesStrict() bool {
 	return false
 }
 
+func (x *ListGrantsResponse) GetServerAdministrators() []*ServerAdministrators {
+	if x != nil {
+		return x.ServerAdministrators
+	}
+	return nil
+}
+
+func (x *ListGrantsResponse) GetRevokedNames() []string {
+	if x != nil {
+		return x.RevokedNames
+	}
+	return nil
+}
+
+type ServerAdministrators struct {
+	state    protoimpl.MessageState `protogen:"open.v1"`
+	ServerId uint32                 `protobuf:"varint,1,opt,name=server_id,json=serverId,proto3" json:"server_id,omitempty"`
+	// The names that are administrators on this server.
+	Names []string `protobuf:"bytes,2,rep,name=names,proto3" json:"names,omitempty"`
+	// The names that don't count, because they were revoked, or most servers have dropped them.
+	IgnoredNames  []string `protobuf:"bytes,3,rep,name=ignored_names,json=ignoredNames,proto3" json:"ignored_names,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ServerAdministrators) Reset() {
+	*x = ServerAdministrators{}
+	mi := &file_evenkeel_v1_access_proto_msgTypes[6]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ServerAdministrators) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ServerAdministrators) ProtoMessage() {}
+
+func (x *ServerAdministrators) ProtoReflect() protoreflect.Message {
+	mi := &file_evenkeel_v1_access_proto_msgTypes[6]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ServerAdministrators.ProtoReflect.Descriptor instead.
+func (*ServerAdministrators) Descriptor() ([]byte, []int) {
+	return file_evenkeel_v1_access_proto_rawDescGZIP(), []int{6}
+}
+
+func (x *ServerAdministrators) GetServerId() uint32 {
+	if x != nil {
+		return x.ServerId
+	}
+	return 0
+}
+
+func (x *ServerAdministrators) GetNames() []string {
+	if x != nil {
+		return x.Names
+	}
+	return nil
+}
+
+func (x *ServerAdministrators) GetIgnoredNames() []string {
+	if x != nil {
+		return x.IgnoredNames
+	}
+	return nil
+}
+
 type WaitingRequest struct {
 	state  protoimpl.MessageState `protogen:"open.v1"`
 	Number uint32                 `protobuf:"varint,1,opt,name=number,proto3" json:"number,omitempty"`
@@ -476,7 +625,7 @@ type WaitingRequest struct {
 
 func (x *WaitingRequest) Reset() {
 	*x = WaitingRequest{}
-	mi := &file_evenkeel_v1_access_proto_msgTypes[6]
+	mi := &file_evenkeel_v1_access_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -488,7 +637,7 @@ func (x *WaitingRequest) String() string {
 func (*WaitingRequest) ProtoMessage() {}
 
 func (x *WaitingRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_access_proto_msgTypes[6]
+	mi := &file_evenkeel_v1_access_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -501,7 +650,7 @@ func (x *WaitingRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WaitingRequest.ProtoReflect.Descriptor instead.
 func (*WaitingRequest) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_access_proto_rawDescGZIP(), []int{6}
+	return file_evenkeel_v1_access_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *WaitingRequest) GetNumber() uint32 {
@@ -533,7 +682,7 @@ func (x *WaitingRequest) GetExpiresTimestamp() uint64 {
 }
 
 // The fields have the same meaning as in Grant. The roles reader and writer can be limited to
-// ledgers and account codes, and the roles lender and compliance to ledgers.
+// ledgers and account codes, and the roles lender, onboarder and compliance to ledgers.
 type GrantRoleRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Name  string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
@@ -543,13 +692,16 @@ type GrantRoleRequest struct {
 	Codes              []*CodeRange `protobuf:"bytes,4,rep,name=codes,proto3" json:"codes,omitempty"`
 	TransfersPerSecond uint32       `protobuf:"varint,5,opt,name=transfers_per_second,json=transfersPerSecond,proto3" json:"transfers_per_second,omitempty"`
 	Connections        uint32       `protobuf:"varint,6,opt,name=connections,proto3" json:"connections,omitempty"`
-	unknownFields      protoimpl.UnknownFields
-	sizeCache          protoimpl.SizeCache
+	// If it is left out, a grant keeps the setting of the one that it replaces, and a new grant to a token or a
+	// group gets GRANT_LOGGING_ON. It needs cluster version 27.
+	Logging       GrantLogging `protobuf:"varint,7,opt,name=logging,proto3,enum=evenkeel.v1.GrantLogging" json:"logging,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *GrantRoleRequest) Reset() {
 	*x = GrantRoleRequest{}
-	mi := &file_evenkeel_v1_access_proto_msgTypes[7]
+	mi := &file_evenkeel_v1_access_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -561,7 +713,7 @@ func (x *GrantRoleRequest) String() string {
 func (*GrantRoleRequest) ProtoMessage() {}
 
 func (x *GrantRoleRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_access_proto_msgTypes[7]
+	mi := &file_evenkeel_v1_access_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -574,7 +726,7 @@ func (x *GrantRoleRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GrantRoleRequest.ProtoReflect.Descriptor instead.
 func (*GrantRoleRequest) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_access_proto_rawDescGZIP(), []int{7}
+	return file_evenkeel_v1_access_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *GrantRoleRequest) GetName() string {
@@ -619,6 +771,13 @@ func (x *GrantRoleRequest) GetConnections() uint32 {
 	return 0
 }
 
+func (x *GrantRoleRequest) GetLogging() GrantLogging {
+	if x != nil {
+		return x.Logging
+	}
+	return GrantLogging_GRANT_LOGGING_UNSPECIFIED
+}
+
 type GrantRoleResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// False if the name already had exactly these grants.
@@ -629,7 +788,7 @@ type GrantRoleResponse struct {
 
 func (x *GrantRoleResponse) Reset() {
 	*x = GrantRoleResponse{}
-	mi := &file_evenkeel_v1_access_proto_msgTypes[8]
+	mi := &file_evenkeel_v1_access_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -641,7 +800,7 @@ func (x *GrantRoleResponse) String() string {
 func (*GrantRoleResponse) ProtoMessage() {}
 
 func (x *GrantRoleResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_access_proto_msgTypes[8]
+	mi := &file_evenkeel_v1_access_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -654,7 +813,7 @@ func (x *GrantRoleResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GrantRoleResponse.ProtoReflect.Descriptor instead.
 func (*GrantRoleResponse) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_access_proto_rawDescGZIP(), []int{8}
+	return file_evenkeel_v1_access_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *GrantRoleResponse) GetChanged() bool {
@@ -676,7 +835,7 @@ type RevokeRoleRequest struct {
 
 func (x *RevokeRoleRequest) Reset() {
 	*x = RevokeRoleRequest{}
-	mi := &file_evenkeel_v1_access_proto_msgTypes[9]
+	mi := &file_evenkeel_v1_access_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -688,7 +847,7 @@ func (x *RevokeRoleRequest) String() string {
 func (*RevokeRoleRequest) ProtoMessage() {}
 
 func (x *RevokeRoleRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_access_proto_msgTypes[9]
+	mi := &file_evenkeel_v1_access_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -701,7 +860,7 @@ func (x *RevokeRoleRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RevokeRoleRequest.ProtoReflect.Descriptor instead.
 func (*RevokeRoleRequest) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_access_proto_rawDescGZIP(), []int{9}
+	return file_evenkeel_v1_access_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *RevokeRoleRequest) GetName() string {
@@ -735,7 +894,7 @@ type RevokeRoleResponse struct {
 
 func (x *RevokeRoleResponse) Reset() {
 	*x = RevokeRoleResponse{}
-	mi := &file_evenkeel_v1_access_proto_msgTypes[10]
+	mi := &file_evenkeel_v1_access_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -747,7 +906,7 @@ func (x *RevokeRoleResponse) String() string {
 func (*RevokeRoleResponse) ProtoMessage() {}
 
 func (x *RevokeRoleResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_access_proto_msgTypes[10]
+	mi := &file_evenkeel_v1_access_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -760,10 +919,108 @@ func (x *RevokeRoleResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RevokeRoleResponse.ProtoReflect.Descriptor instead.
 func (*RevokeRoleResponse) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_access_proto_rawDescGZIP(), []int{10}
+	return file_evenkeel_v1_access_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *RevokeRoleResponse) GetChanged() bool {
+	if x != nil {
+		return x.Changed
+	}
+	return false
+}
+
+type RevokeNameRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Name  string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	// Admit the name again. It gets none of its roles back.
+	Undo          bool `protobuf:"varint,2,opt,name=undo,proto3" json:"undo,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RevokeNameRequest) Reset() {
+	*x = RevokeNameRequest{}
+	mi := &file_evenkeel_v1_access_proto_msgTypes[12]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RevokeNameRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RevokeNameRequest) ProtoMessage() {}
+
+func (x *RevokeNameRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_evenkeel_v1_access_proto_msgTypes[12]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RevokeNameRequest.ProtoReflect.Descriptor instead.
+func (*RevokeNameRequest) Descriptor() ([]byte, []int) {
+	return file_evenkeel_v1_access_proto_rawDescGZIP(), []int{12}
+}
+
+func (x *RevokeNameRequest) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *RevokeNameRequest) GetUndo() bool {
+	if x != nil {
+		return x.Undo
+	}
+	return false
+}
+
+type RevokeNameResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// False if the name was already in the requested state.
+	Changed       bool `protobuf:"varint,1,opt,name=changed,proto3" json:"changed,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RevokeNameResponse) Reset() {
+	*x = RevokeNameResponse{}
+	mi := &file_evenkeel_v1_access_proto_msgTypes[13]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RevokeNameResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RevokeNameResponse) ProtoMessage() {}
+
+func (x *RevokeNameResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_evenkeel_v1_access_proto_msgTypes[13]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RevokeNameResponse.ProtoReflect.Descriptor instead.
+func (*RevokeNameResponse) Descriptor() ([]byte, []int) {
+	return file_evenkeel_v1_access_proto_rawDescGZIP(), []int{13}
+}
+
+func (x *RevokeNameResponse) GetChanged() bool {
 	if x != nil {
 		return x.Changed
 	}
@@ -781,7 +1038,7 @@ type ReserveLedgerRequest struct {
 
 func (x *ReserveLedgerRequest) Reset() {
 	*x = ReserveLedgerRequest{}
-	mi := &file_evenkeel_v1_access_proto_msgTypes[11]
+	mi := &file_evenkeel_v1_access_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -793,7 +1050,7 @@ func (x *ReserveLedgerRequest) String() string {
 func (*ReserveLedgerRequest) ProtoMessage() {}
 
 func (x *ReserveLedgerRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_access_proto_msgTypes[11]
+	mi := &file_evenkeel_v1_access_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -806,7 +1063,7 @@ func (x *ReserveLedgerRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReserveLedgerRequest.ProtoReflect.Descriptor instead.
 func (*ReserveLedgerRequest) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_access_proto_rawDescGZIP(), []int{11}
+	return file_evenkeel_v1_access_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *ReserveLedgerRequest) GetLedger() uint32 {
@@ -833,7 +1090,7 @@ type ReserveLedgerResponse struct {
 
 func (x *ReserveLedgerResponse) Reset() {
 	*x = ReserveLedgerResponse{}
-	mi := &file_evenkeel_v1_access_proto_msgTypes[12]
+	mi := &file_evenkeel_v1_access_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -845,7 +1102,7 @@ func (x *ReserveLedgerResponse) String() string {
 func (*ReserveLedgerResponse) ProtoMessage() {}
 
 func (x *ReserveLedgerResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_access_proto_msgTypes[12]
+	mi := &file_evenkeel_v1_access_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -858,7 +1115,7 @@ func (x *ReserveLedgerResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReserveLedgerResponse.ProtoReflect.Descriptor instead.
 func (*ReserveLedgerResponse) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_access_proto_rawDescGZIP(), []int{12}
+	return file_evenkeel_v1_access_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *ReserveLedgerResponse) GetChanged() bool {
@@ -882,7 +1139,7 @@ type EnableRightsRequest struct {
 
 func (x *EnableRightsRequest) Reset() {
 	*x = EnableRightsRequest{}
-	mi := &file_evenkeel_v1_access_proto_msgTypes[13]
+	mi := &file_evenkeel_v1_access_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -894,7 +1151,7 @@ func (x *EnableRightsRequest) String() string {
 func (*EnableRightsRequest) ProtoMessage() {}
 
 func (x *EnableRightsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_access_proto_msgTypes[13]
+	mi := &file_evenkeel_v1_access_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -907,7 +1164,7 @@ func (x *EnableRightsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EnableRightsRequest.ProtoReflect.Descriptor instead.
 func (*EnableRightsRequest) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_access_proto_rawDescGZIP(), []int{13}
+	return file_evenkeel_v1_access_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *EnableRightsRequest) GetKeepLocal() bool {
@@ -934,7 +1191,7 @@ type EnableRightsResponse struct {
 
 func (x *EnableRightsResponse) Reset() {
 	*x = EnableRightsResponse{}
-	mi := &file_evenkeel_v1_access_proto_msgTypes[14]
+	mi := &file_evenkeel_v1_access_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -946,7 +1203,7 @@ func (x *EnableRightsResponse) String() string {
 func (*EnableRightsResponse) ProtoMessage() {}
 
 func (x *EnableRightsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_access_proto_msgTypes[14]
+	mi := &file_evenkeel_v1_access_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -959,7 +1216,7 @@ func (x *EnableRightsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EnableRightsResponse.ProtoReflect.Descriptor instead.
 func (*EnableRightsResponse) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_access_proto_rawDescGZIP(), []int{14}
+	return file_evenkeel_v1_access_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *EnableRightsResponse) GetChanged() bool {
@@ -978,7 +1235,7 @@ type ApproveRequest struct {
 
 func (x *ApproveRequest) Reset() {
 	*x = ApproveRequest{}
-	mi := &file_evenkeel_v1_access_proto_msgTypes[15]
+	mi := &file_evenkeel_v1_access_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -990,7 +1247,7 @@ func (x *ApproveRequest) String() string {
 func (*ApproveRequest) ProtoMessage() {}
 
 func (x *ApproveRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_access_proto_msgTypes[15]
+	mi := &file_evenkeel_v1_access_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1003,7 +1260,7 @@ func (x *ApproveRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ApproveRequest.ProtoReflect.Descriptor instead.
 func (*ApproveRequest) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_access_proto_rawDescGZIP(), []int{15}
+	return file_evenkeel_v1_access_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *ApproveRequest) GetNumber() uint32 {
@@ -1026,7 +1283,7 @@ type ApproveResponse struct {
 
 func (x *ApproveResponse) Reset() {
 	*x = ApproveResponse{}
-	mi := &file_evenkeel_v1_access_proto_msgTypes[16]
+	mi := &file_evenkeel_v1_access_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1038,7 +1295,7 @@ func (x *ApproveResponse) String() string {
 func (*ApproveResponse) ProtoMessage() {}
 
 func (x *ApproveResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_access_proto_msgTypes[16]
+	mi := &file_evenkeel_v1_access_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1051,7 +1308,7 @@ func (x *ApproveResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ApproveResponse.ProtoReflect.Descriptor instead.
 func (*ApproveResponse) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_access_proto_rawDescGZIP(), []int{16}
+	return file_evenkeel_v1_access_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *ApproveResponse) GetText() string {
@@ -1085,7 +1342,7 @@ type ApprovedChange struct {
 
 func (x *ApprovedChange) Reset() {
 	*x = ApprovedChange{}
-	mi := &file_evenkeel_v1_access_proto_msgTypes[17]
+	mi := &file_evenkeel_v1_access_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1097,7 +1354,7 @@ func (x *ApprovedChange) String() string {
 func (*ApprovedChange) ProtoMessage() {}
 
 func (x *ApprovedChange) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_access_proto_msgTypes[17]
+	mi := &file_evenkeel_v1_access_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1110,7 +1367,7 @@ func (x *ApprovedChange) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ApprovedChange.ProtoReflect.Descriptor instead.
 func (*ApprovedChange) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_access_proto_rawDescGZIP(), []int{17}
+	return file_evenkeel_v1_access_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *ApprovedChange) GetAddedServerId() uint32 {
@@ -1158,7 +1415,7 @@ type UnitGoal struct {
 
 func (x *UnitGoal) Reset() {
 	*x = UnitGoal{}
-	mi := &file_evenkeel_v1_access_proto_msgTypes[18]
+	mi := &file_evenkeel_v1_access_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1170,7 +1427,7 @@ func (x *UnitGoal) String() string {
 func (*UnitGoal) ProtoMessage() {}
 
 func (x *UnitGoal) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_access_proto_msgTypes[18]
+	mi := &file_evenkeel_v1_access_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1183,7 +1440,7 @@ func (x *UnitGoal) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UnitGoal.ProtoReflect.Descriptor instead.
 func (*UnitGoal) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_access_proto_rawDescGZIP(), []int{18}
+	return file_evenkeel_v1_access_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *UnitGoal) GetUnitId() uint32 {
@@ -1209,7 +1466,7 @@ type RejectRequest struct {
 
 func (x *RejectRequest) Reset() {
 	*x = RejectRequest{}
-	mi := &file_evenkeel_v1_access_proto_msgTypes[19]
+	mi := &file_evenkeel_v1_access_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1221,7 +1478,7 @@ func (x *RejectRequest) String() string {
 func (*RejectRequest) ProtoMessage() {}
 
 func (x *RejectRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_access_proto_msgTypes[19]
+	mi := &file_evenkeel_v1_access_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1234,7 +1491,7 @@ func (x *RejectRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RejectRequest.ProtoReflect.Descriptor instead.
 func (*RejectRequest) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_access_proto_rawDescGZIP(), []int{19}
+	return file_evenkeel_v1_access_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *RejectRequest) GetNumber() uint32 {
@@ -1254,7 +1511,7 @@ type RejectResponse struct {
 
 func (x *RejectResponse) Reset() {
 	*x = RejectResponse{}
-	mi := &file_evenkeel_v1_access_proto_msgTypes[20]
+	mi := &file_evenkeel_v1_access_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1266,7 +1523,7 @@ func (x *RejectResponse) String() string {
 func (*RejectResponse) ProtoMessage() {}
 
 func (x *RejectResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_access_proto_msgTypes[20]
+	mi := &file_evenkeel_v1_access_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1279,7 +1536,7 @@ func (x *RejectResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RejectResponse.ProtoReflect.Descriptor instead.
 func (*RejectResponse) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_access_proto_rawDescGZIP(), []int{20}
+	return file_evenkeel_v1_access_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *RejectResponse) GetText() string {
@@ -1297,7 +1554,7 @@ type GetReadinessRequest struct {
 
 func (x *GetReadinessRequest) Reset() {
 	*x = GetReadinessRequest{}
-	mi := &file_evenkeel_v1_access_proto_msgTypes[21]
+	mi := &file_evenkeel_v1_access_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1309,7 +1566,7 @@ func (x *GetReadinessRequest) String() string {
 func (*GetReadinessRequest) ProtoMessage() {}
 
 func (x *GetReadinessRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_access_proto_msgTypes[21]
+	mi := &file_evenkeel_v1_access_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1322,7 +1579,7 @@ func (x *GetReadinessRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetReadinessRequest.ProtoReflect.Descriptor instead.
 func (*GetReadinessRequest) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_access_proto_rawDescGZIP(), []int{21}
+	return file_evenkeel_v1_access_proto_rawDescGZIP(), []int{24}
 }
 
 type GetReadinessResponse struct {
@@ -1337,7 +1594,7 @@ type GetReadinessResponse struct {
 
 func (x *GetReadinessResponse) Reset() {
 	*x = GetReadinessResponse{}
-	mi := &file_evenkeel_v1_access_proto_msgTypes[22]
+	mi := &file_evenkeel_v1_access_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1349,7 +1606,7 @@ func (x *GetReadinessResponse) String() string {
 func (*GetReadinessResponse) ProtoMessage() {}
 
 func (x *GetReadinessResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_access_proto_msgTypes[22]
+	mi := &file_evenkeel_v1_access_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1362,7 +1619,7 @@ func (x *GetReadinessResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetReadinessResponse.ProtoReflect.Descriptor instead.
 func (*GetReadinessResponse) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_access_proto_rawDescGZIP(), []int{22}
+	return file_evenkeel_v1_access_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *GetReadinessResponse) GetServerId() uint32 {
@@ -1393,39 +1650,47 @@ const file_evenkeel_v1_access_proto_rawDesc = "" +
 	"\x18evenkeel/v1/access.proto\x12\vevenkeel.v1\"5\n" +
 	"\tCodeRange\x12\x14\n" +
 	"\x05first\x18\x01 \x01(\rR\x05first\x12\x12\n" +
-	"\x04last\x18\x02 \x01(\rR\x04last\"\xe2\x01\n" +
+	"\x04last\x18\x02 \x01(\rR\x04last\"\x97\x02\n" +
 	"\x05Grant\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12+\n" +
 	"\x04role\x18\x02 \x01(\x0e2\x17.evenkeel.v1.AccessRoleR\x04role\x12\x16\n" +
 	"\x06ledger\x18\x03 \x01(\rR\x06ledger\x12,\n" +
 	"\x05codes\x18\x04 \x03(\v2\x16.evenkeel.v1.CodeRangeR\x05codes\x120\n" +
 	"\x14transfers_per_second\x18\x05 \x01(\rR\x12transfersPerSecond\x12 \n" +
-	"\vconnections\x18\x06 \x01(\rR\vconnections\"\x0f\n" +
+	"\vconnections\x18\x06 \x01(\rR\vconnections\x123\n" +
+	"\alogging\x18\a \x01(\x0e2\x19.evenkeel.v1.GrantLoggingR\alogging\"\x0f\n" +
 	"\rWhoAmIRequest\"k\n" +
 	"\x0eWhoAmIResponse\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x19\n" +
 	"\bin_force\x18\x02 \x01(\bR\ainForce\x12*\n" +
 	"\x06grants\x18\x03 \x03(\v2\x12.evenkeel.v1.GrantR\x06grants\"\x13\n" +
-	"\x11ListGrantsRequest\"\x96\x02\n" +
+	"\x11ListGrantsRequest\"\x93\x03\n" +
 	"\x12ListGrantsResponse\x12\x19\n" +
 	"\bin_force\x18\x01 \x01(\bR\ainForce\x12\x1b\n" +
 	"\tfour_eyes\x18\x02 \x01(\bR\bfourEyes\x12*\n" +
 	"\x06grants\x18\x03 \x03(\v2\x12.evenkeel.v1.GrantR\x06grants\x12;\n" +
 	"\x19configured_administrators\x18\x04 \x03(\tR\x18configuredAdministrators\x125\n" +
 	"\awaiting\x18\x05 \x03(\v2\x1b.evenkeel.v1.WaitingRequestR\awaiting\x12(\n" +
-	"\x10four_eyes_strict\x18\x06 \x01(\bR\x0efourEyesStrict\"\x84\x01\n" +
+	"\x10four_eyes_strict\x18\x06 \x01(\bR\x0efourEyesStrict\x12V\n" +
+	"\x15server_administrators\x18\a \x03(\v2!.evenkeel.v1.ServerAdministratorsR\x14serverAdministrators\x12#\n" +
+	"\rrevoked_names\x18\b \x03(\tR\frevokedNames\"n\n" +
+	"\x14ServerAdministrators\x12\x1b\n" +
+	"\tserver_id\x18\x01 \x01(\rR\bserverId\x12\x14\n" +
+	"\x05names\x18\x02 \x03(\tR\x05names\x12#\n" +
+	"\rignored_names\x18\x03 \x03(\tR\fignoredNames\"\x84\x01\n" +
 	"\x0eWaitingRequest\x12\x16\n" +
 	"\x06number\x18\x01 \x01(\rR\x06number\x12\x12\n" +
 	"\x04text\x18\x02 \x01(\tR\x04text\x12\x19\n" +
 	"\basked_by\x18\x03 \x01(\tR\aaskedBy\x12+\n" +
-	"\x11expires_timestamp\x18\x04 \x01(\x06R\x10expiresTimestamp\"\xef\x01\n" +
+	"\x11expires_timestamp\x18\x04 \x01(\x06R\x10expiresTimestamp\"\xa4\x02\n" +
 	"\x10GrantRoleRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12+\n" +
 	"\x04role\x18\x02 \x01(\x0e2\x17.evenkeel.v1.AccessRoleR\x04role\x12\x18\n" +
 	"\aledgers\x18\x03 \x03(\rR\aledgers\x12,\n" +
 	"\x05codes\x18\x04 \x03(\v2\x16.evenkeel.v1.CodeRangeR\x05codes\x120\n" +
 	"\x14transfers_per_second\x18\x05 \x01(\rR\x12transfersPerSecond\x12 \n" +
-	"\vconnections\x18\x06 \x01(\rR\vconnections\"-\n" +
+	"\vconnections\x18\x06 \x01(\rR\vconnections\x123\n" +
+	"\alogging\x18\a \x01(\x0e2\x19.evenkeel.v1.GrantLoggingR\alogging\"-\n" +
 	"\x11GrantRoleResponse\x12\x18\n" +
 	"\achanged\x18\x01 \x01(\bR\achanged\"n\n" +
 	"\x11RevokeRoleRequest\x12\x12\n" +
@@ -1433,6 +1698,11 @@ const file_evenkeel_v1_access_proto_rawDesc = "" +
 	"\x04role\x18\x02 \x01(\x0e2\x17.evenkeel.v1.AccessRoleR\x04role\x12\x18\n" +
 	"\aledgers\x18\x03 \x03(\rR\aledgers\".\n" +
 	"\x12RevokeRoleResponse\x12\x18\n" +
+	"\achanged\x18\x01 \x01(\bR\achanged\";\n" +
+	"\x11RevokeNameRequest\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n" +
+	"\x04undo\x18\x02 \x01(\bR\x04undo\".\n" +
+	"\x12RevokeNameResponse\x12\x18\n" +
 	"\achanged\x18\x01 \x01(\bR\achanged\"B\n" +
 	"\x14ReserveLedgerRequest\x12\x16\n" +
 	"\x06ledger\x18\x01 \x01(\rR\x06ledger\x12\x12\n" +
@@ -1467,7 +1737,7 @@ const file_evenkeel_v1_access_proto_rawDesc = "" +
 	"\x14GetReadinessResponse\x12\x1b\n" +
 	"\tserver_id\x18\x01 \x01(\rR\bserverId\x12G\n" +
 	" speaks_plaintext_beyond_loopback\x18\x02 \x01(\bR\x1dspeaksPlaintextBeyondLoopback\x12&\n" +
-	"\x0eadministrators\x18\x03 \x03(\tR\x0eadministrators*\xfb\x01\n" +
+	"\x0eadministrators\x18\x03 \x03(\tR\x0eadministrators*\x96\x02\n" +
 	"\n" +
 	"AccessRole\x12\x1b\n" +
 	"\x17ACCESS_ROLE_UNSPECIFIED\x10\x00\x12\x16\n" +
@@ -1478,14 +1748,22 @@ const file_evenkeel_v1_access_proto_rawDesc = "" +
 	"\x19ACCESS_ROLE_ADMINISTRATOR\x10\x05\x12\x16\n" +
 	"\x12ACCESS_ROLE_LENDER\x10\x06\x12\x1a\n" +
 	"\x16ACCESS_ROLE_COMPLIANCE\x10\a\x12\x1a\n" +
-	"\x16ACCESS_ROLE_OVERDRAWER\x10\b2\xc0\x05\n" +
+	"\x16ACCESS_ROLE_OVERDRAWER\x10\b\x12\x19\n" +
+	"\x15ACCESS_ROLE_ONBOARDER\x10\t*v\n" +
+	"\fGrantLogging\x12\x1d\n" +
+	"\x19GRANT_LOGGING_UNSPECIFIED\x10\x00\x12\x15\n" +
+	"\x11GRANT_LOGGING_OFF\x10\x01\x12\x14\n" +
+	"\x10GRANT_LOGGING_ON\x10\x02\x12\x1a\n" +
+	"\x16GRANT_LOGGING_REQUIRED\x10\x032\x8f\x06\n" +
 	"\x06Access\x12A\n" +
 	"\x06WhoAmI\x12\x1a.evenkeel.v1.WhoAmIRequest\x1a\x1b.evenkeel.v1.WhoAmIResponse\x12M\n" +
 	"\n" +
 	"ListGrants\x12\x1e.evenkeel.v1.ListGrantsRequest\x1a\x1f.evenkeel.v1.ListGrantsResponse\x12J\n" +
 	"\tGrantRole\x12\x1d.evenkeel.v1.GrantRoleRequest\x1a\x1e.evenkeel.v1.GrantRoleResponse\x12M\n" +
 	"\n" +
-	"RevokeRole\x12\x1e.evenkeel.v1.RevokeRoleRequest\x1a\x1f.evenkeel.v1.RevokeRoleResponse\x12V\n" +
+	"RevokeRole\x12\x1e.evenkeel.v1.RevokeRoleRequest\x1a\x1f.evenkeel.v1.RevokeRoleResponse\x12M\n" +
+	"\n" +
+	"RevokeName\x12\x1e.evenkeel.v1.RevokeNameRequest\x1a\x1f.evenkeel.v1.RevokeNameResponse\x12V\n" +
 	"\rReserveLedger\x12!.evenkeel.v1.ReserveLedgerRequest\x1a\".evenkeel.v1.ReserveLedgerResponse\x12S\n" +
 	"\fEnableRights\x12 .evenkeel.v1.EnableRightsRequest\x1a!.evenkeel.v1.EnableRightsResponse\x12D\n" +
 	"\aApprove\x12\x1b.evenkeel.v1.ApproveRequest\x1a\x1c.evenkeel.v1.ApproveResponse\x12A\n" +
@@ -1505,68 +1783,77 @@ func file_evenkeel_v1_access_proto_rawDescGZIP() []byte {
 	return file_evenkeel_v1_access_proto_rawDescData
 }
 
-var file_evenkeel_v1_access_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_evenkeel_v1_access_proto_msgTypes = make([]protoimpl.MessageInfo, 23)
+var file_evenkeel_v1_access_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
+var file_evenkeel_v1_access_proto_msgTypes = make([]protoimpl.MessageInfo, 26)
 var file_evenkeel_v1_access_proto_goTypes = []any{
 	(AccessRole)(0),               // 0: evenkeel.v1.AccessRole
-	(*CodeRange)(nil),             // 1: evenkeel.v1.CodeRange
-	(*Grant)(nil),                 // 2: evenkeel.v1.Grant
-	(*WhoAmIRequest)(nil),         // 3: evenkeel.v1.WhoAmIRequest
-	(*WhoAmIResponse)(nil),        // 4: evenkeel.v1.WhoAmIResponse
-	(*ListGrantsRequest)(nil),     // 5: evenkeel.v1.ListGrantsRequest
-	(*ListGrantsResponse)(nil),    // 6: evenkeel.v1.ListGrantsResponse
-	(*WaitingRequest)(nil),        // 7: evenkeel.v1.WaitingRequest
-	(*GrantRoleRequest)(nil),      // 8: evenkeel.v1.GrantRoleRequest
-	(*GrantRoleResponse)(nil),     // 9: evenkeel.v1.GrantRoleResponse
-	(*RevokeRoleRequest)(nil),     // 10: evenkeel.v1.RevokeRoleRequest
-	(*RevokeRoleResponse)(nil),    // 11: evenkeel.v1.RevokeRoleResponse
-	(*ReserveLedgerRequest)(nil),  // 12: evenkeel.v1.ReserveLedgerRequest
-	(*ReserveLedgerResponse)(nil), // 13: evenkeel.v1.ReserveLedgerResponse
-	(*EnableRightsRequest)(nil),   // 14: evenkeel.v1.EnableRightsRequest
-	(*EnableRightsResponse)(nil),  // 15: evenkeel.v1.EnableRightsResponse
-	(*ApproveRequest)(nil),        // 16: evenkeel.v1.ApproveRequest
-	(*ApproveResponse)(nil),       // 17: evenkeel.v1.ApproveResponse
-	(*ApprovedChange)(nil),        // 18: evenkeel.v1.ApprovedChange
-	(*UnitGoal)(nil),              // 19: evenkeel.v1.UnitGoal
-	(*RejectRequest)(nil),         // 20: evenkeel.v1.RejectRequest
-	(*RejectResponse)(nil),        // 21: evenkeel.v1.RejectResponse
-	(*GetReadinessRequest)(nil),   // 22: evenkeel.v1.GetReadinessRequest
-	(*GetReadinessResponse)(nil),  // 23: evenkeel.v1.GetReadinessResponse
+	(GrantLogging)(0),             // 1: evenkeel.v1.GrantLogging
+	(*CodeRange)(nil),             // 2: evenkeel.v1.CodeRange
+	(*Grant)(nil),                 // 3: evenkeel.v1.Grant
+	(*WhoAmIRequest)(nil),         // 4: evenkeel.v1.WhoAmIRequest
+	(*WhoAmIResponse)(nil),        // 5: evenkeel.v1.WhoAmIResponse
+	(*ListGrantsRequest)(nil),     // 6: evenkeel.v1.ListGrantsRequest
+	(*ListGrantsResponse)(nil),    // 7: evenkeel.v1.ListGrantsResponse
+	(*ServerAdministrators)(nil),  // 8: evenkeel.v1.ServerAdministrators
+	(*WaitingRequest)(nil),        // 9: evenkeel.v1.WaitingRequest
+	(*GrantRoleRequest)(nil),      // 10: evenkeel.v1.GrantRoleRequest
+	(*GrantRoleResponse)(nil),     // 11: evenkeel.v1.GrantRoleResponse
+	(*RevokeRoleRequest)(nil),     // 12: evenkeel.v1.RevokeRoleRequest
+	(*RevokeRoleResponse)(nil),    // 13: evenkeel.v1.RevokeRoleResponse
+	(*RevokeNameRequest)(nil),     // 14: evenkeel.v1.RevokeNameRequest
+	(*RevokeNameResponse)(nil),    // 15: evenkeel.v1.RevokeNameResponse
+	(*ReserveLedgerRequest)(nil),  // 16: evenkeel.v1.ReserveLedgerRequest
+	(*ReserveLedgerResponse)(nil), // 17: evenkeel.v1.ReserveLedgerResponse
+	(*EnableRightsRequest)(nil),   // 18: evenkeel.v1.EnableRightsRequest
+	(*EnableRightsResponse)(nil),  // 19: evenkeel.v1.EnableRightsResponse
+	(*ApproveRequest)(nil),        // 20: evenkeel.v1.ApproveRequest
+	(*ApproveResponse)(nil),       // 21: evenkeel.v1.ApproveResponse
+	(*ApprovedChange)(nil),        // 22: evenkeel.v1.ApprovedChange
+	(*UnitGoal)(nil),              // 23: evenkeel.v1.UnitGoal
+	(*RejectRequest)(nil),         // 24: evenkeel.v1.RejectRequest
+	(*RejectResponse)(nil),        // 25: evenkeel.v1.RejectResponse
+	(*GetReadinessRequest)(nil),   // 26: evenkeel.v1.GetReadinessRequest
+	(*GetReadinessResponse)(nil),  // 27: evenkeel.v1.GetReadinessResponse
 }
 var file_evenkeel_v1_access_proto_depIdxs = []int32{
 	0,  // 0: evenkeel.v1.Grant.role:type_name -> evenkeel.v1.AccessRole
-	1,  // 1: evenkeel.v1.Grant.codes:type_name -> evenkeel.v1.CodeRange
-	2,  // 2: evenkeel.v1.WhoAmIResponse.grants:type_name -> evenkeel.v1.Grant
-	2,  // 3: evenkeel.v1.ListGrantsResponse.grants:type_name -> evenkeel.v1.Grant
-	7,  // 4: evenkeel.v1.ListGrantsResponse.waiting:type_name -> evenkeel.v1.WaitingRequest
-	0,  // 5: evenkeel.v1.GrantRoleRequest.role:type_name -> evenkeel.v1.AccessRole
-	1,  // 6: evenkeel.v1.GrantRoleRequest.codes:type_name -> evenkeel.v1.CodeRange
-	0,  // 7: evenkeel.v1.RevokeRoleRequest.role:type_name -> evenkeel.v1.AccessRole
-	18, // 8: evenkeel.v1.ApproveResponse.change:type_name -> evenkeel.v1.ApprovedChange
-	19, // 9: evenkeel.v1.ApprovedChange.moves:type_name -> evenkeel.v1.UnitGoal
-	3,  // 10: evenkeel.v1.Access.WhoAmI:input_type -> evenkeel.v1.WhoAmIRequest
-	5,  // 11: evenkeel.v1.Access.ListGrants:input_type -> evenkeel.v1.ListGrantsRequest
-	8,  // 12: evenkeel.v1.Access.GrantRole:input_type -> evenkeel.v1.GrantRoleRequest
-	10, // 13: evenkeel.v1.Access.RevokeRole:input_type -> evenkeel.v1.RevokeRoleRequest
-	12, // 14: evenkeel.v1.Access.ReserveLedger:input_type -> evenkeel.v1.ReserveLedgerRequest
-	14, // 15: evenkeel.v1.Access.EnableRights:input_type -> evenkeel.v1.EnableRightsRequest
-	16, // 16: evenkeel.v1.Access.Approve:input_type -> evenkeel.v1.ApproveRequest
-	20, // 17: evenkeel.v1.Access.Reject:input_type -> evenkeel.v1.RejectRequest
-	22, // 18: evenkeel.v1.Access.GetReadiness:input_type -> evenkeel.v1.GetReadinessRequest
-	4,  // 19: evenkeel.v1.Access.WhoAmI:output_type -> evenkeel.v1.WhoAmIResponse
-	6,  // 20: evenkeel.v1.Access.ListGrants:output_type -> evenkeel.v1.ListGrantsResponse
-	9,  // 21: evenkeel.v1.Access.GrantRole:output_type -> evenkeel.v1.GrantRoleResponse
-	11, // 22: evenkeel.v1.Access.RevokeRole:output_type -> evenkeel.v1.RevokeRoleResponse
-	13, // 23: evenkeel.v1.Access.ReserveLedger:output_type -> evenkeel.v1.ReserveLedgerResponse
-	15, // 24: evenkeel.v1.Access.EnableRights:output_type -> evenkeel.v1.EnableRightsResponse
-	17, // 25: evenkeel.v1.Access.Approve:output_type -> evenkeel.v1.ApproveResponse
-	21, // 26: evenkeel.v1.Access.Reject:output_type -> evenkeel.v1.RejectResponse
-	23, // 27: evenkeel.v1.Access.GetReadiness:output_type -> evenkeel.v1.GetReadinessResponse
-	19, // [19:28] is the sub-list for method output_type
-	10, // [10:19] is the sub-list for method input_type
-	10, // [10:10] is the sub-list for extension type_name
-	10, // [10:10] is the sub-list for extension extendee
-	0,  // [0:10] is the sub-list for field type_name
+	2,  // 1: evenkeel.v1.Grant.codes:type_name -> evenkeel.v1.CodeRange
+	1,  // 2: evenkeel.v1.Grant.logging:type_name -> evenkeel.v1.GrantLogging
+	3,  // 3: evenkeel.v1.WhoAmIResponse.grants:type_name -> evenkeel.v1.Grant
+	3,  // 4: evenkeel.v1.ListGrantsResponse.grants:type_name -> evenkeel.v1.Grant
+	9,  // 5: evenkeel.v1.ListGrantsResponse.waiting:type_name -> evenkeel.v1.WaitingRequest
+	8,  // 6: evenkeel.v1.ListGrantsResponse.server_administrators:type_name -> evenkeel.v1.ServerAdministrators
+	0,  // 7: evenkeel.v1.GrantRoleRequest.role:type_name -> evenkeel.v1.AccessRole
+	2,  // 8: evenkeel.v1.GrantRoleRequest.codes:type_name -> evenkeel.v1.CodeRange
+	1,  // 9: evenkeel.v1.GrantRoleRequest.logging:type_name -> evenkeel.v1.GrantLogging
+	0,  // 10: evenkeel.v1.RevokeRoleRequest.role:type_name -> evenkeel.v1.AccessRole
+	22, // 11: evenkeel.v1.ApproveResponse.change:type_name -> evenkeel.v1.ApprovedChange
+	23, // 12: evenkeel.v1.ApprovedChange.moves:type_name -> evenkeel.v1.UnitGoal
+	4,  // 13: evenkeel.v1.Access.WhoAmI:input_type -> evenkeel.v1.WhoAmIRequest
+	6,  // 14: evenkeel.v1.Access.ListGrants:input_type -> evenkeel.v1.ListGrantsRequest
+	10, // 15: evenkeel.v1.Access.GrantRole:input_type -> evenkeel.v1.GrantRoleRequest
+	12, // 16: evenkeel.v1.Access.RevokeRole:input_type -> evenkeel.v1.RevokeRoleRequest
+	14, // 17: evenkeel.v1.Access.RevokeName:input_type -> evenkeel.v1.RevokeNameRequest
+	16, // 18: evenkeel.v1.Access.ReserveLedger:input_type -> evenkeel.v1.ReserveLedgerRequest
+	18, // 19: evenkeel.v1.Access.EnableRights:input_type -> evenkeel.v1.EnableRightsRequest
+	20, // 20: evenkeel.v1.Access.Approve:input_type -> evenkeel.v1.ApproveRequest
+	24, // 21: evenkeel.v1.Access.Reject:input_type -> evenkeel.v1.RejectRequest
+	26, // 22: evenkeel.v1.Access.GetReadiness:input_type -> evenkeel.v1.GetReadinessRequest
+	5,  // 23: evenkeel.v1.Access.WhoAmI:output_type -> evenkeel.v1.WhoAmIResponse
+	7,  // 24: evenkeel.v1.Access.ListGrants:output_type -> evenkeel.v1.ListGrantsResponse
+	11, // 25: evenkeel.v1.Access.GrantRole:output_type -> evenkeel.v1.GrantRoleResponse
+	13, // 26: evenkeel.v1.Access.RevokeRole:output_type -> evenkeel.v1.RevokeRoleResponse
+	15, // 27: evenkeel.v1.Access.RevokeName:output_type -> evenkeel.v1.RevokeNameResponse
+	17, // 28: evenkeel.v1.Access.ReserveLedger:output_type -> evenkeel.v1.ReserveLedgerResponse
+	19, // 29: evenkeel.v1.Access.EnableRights:output_type -> evenkeel.v1.EnableRightsResponse
+	21, // 30: evenkeel.v1.Access.Approve:output_type -> evenkeel.v1.ApproveResponse
+	25, // 31: evenkeel.v1.Access.Reject:output_type -> evenkeel.v1.RejectResponse
+	27, // 32: evenkeel.v1.Access.GetReadiness:output_type -> evenkeel.v1.GetReadinessResponse
+	23, // [23:33] is the sub-list for method output_type
+	13, // [13:23] is the sub-list for method input_type
+	13, // [13:13] is the sub-list for extension type_name
+	13, // [13:13] is the sub-list for extension extendee
+	0,  // [0:13] is the sub-list for field type_name
 }
 
 func init() { file_evenkeel_v1_access_proto_init() }
@@ -1579,8 +1866,8 @@ func file_evenkeel_v1_access_proto_init() {
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_evenkeel_v1_access_proto_rawDesc), len(file_evenkeel_v1_access_proto_rawDesc)),
-			NumEnums:      1,
-			NumMessages:   23,
+			NumEnums:      2,
+			NumMessages:   26,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

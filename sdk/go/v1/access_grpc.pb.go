@@ -23,6 +23,7 @@ const (
 	Access_ListGrants_FullMethodName    = "/evenkeel.v1.Access/ListGrants"
 	Access_GrantRole_FullMethodName     = "/evenkeel.v1.Access/GrantRole"
 	Access_RevokeRole_FullMethodName    = "/evenkeel.v1.Access/RevokeRole"
+	Access_RevokeName_FullMethodName    = "/evenkeel.v1.Access/RevokeName"
 	Access_ReserveLedger_FullMethodName = "/evenkeel.v1.Access/ReserveLedger"
 	Access_EnableRights_FullMethodName  = "/evenkeel.v1.Access/EnableRights"
 	Access_Approve_FullMethodName       = "/evenkeel.v1.Access/Approve"
@@ -67,9 +68,14 @@ type AccessClient interface {
 	// and adds to all others. A cluster's first grant fails with FAILED_PRECONDITION
 	// (`servers_not_ready`) until all servers answer.
 	GrantRole(ctx context.Context, in *GrantRoleRequest, opts ...grpc.CallOption) (*GrantRoleResponse, error)
-	// Revokes a role, with effect on open streams too. Fails with FAILED_PRECONDITION:
-	// `last_administrator`, `granted_everywhere` or `configured_administrator`.
+	// Revokes a role, with effect on open streams too. An administrator loses the role even if a server's
+	// configuration names them. Fails with FAILED_PRECONDITION: `last_administrator`, `granted_everywhere`,
+	// or `configured_administrator` while rights are not in force or before cluster version 27.
 	RevokeRole(ctx context.Context, in *RevokeRoleRequest, opts ...grpc.CallOption) (*RevokeRoleResponse, error)
+	// Deletes all grants of a name, and has every server refuse its calls, whatever its groups or a server's
+	// configuration allow. Granting to it then fails with `name_revoked`. Fails with FAILED_PRECONDITION:
+	// `last_administrator`, or `release_too_old` before cluster version 27.
+	RevokeName(ctx context.Context, in *RevokeNameRequest, opts ...grpc.CallOption) (*RevokeNameResponse, error)
 	// Reserves a ledger for the bank, or undoes the reservation. While rights are enforced, only the
 	// service Bank, and writers that are also lenders in that ledger, can then create the bank's
 	// accounts, book on the accounts that hold its state, or close and unlock deposits. The calls of
@@ -131,6 +137,16 @@ func (c *accessClient) RevokeRole(ctx context.Context, in *RevokeRoleRequest, op
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(RevokeRoleResponse)
 	err := c.cc.Invoke(ctx, Access_RevokeRole_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *accessClient) RevokeName(ctx context.Context, in *RevokeNameRequest, opts ...grpc.CallOption) (*RevokeNameResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(RevokeNameResponse)
+	err := c.cc.Invoke(ctx, Access_RevokeName_FullMethodName, in, out, cOpts...)
 	if err != nil {
 		return nil, err
 	}
@@ -224,9 +240,14 @@ type AccessServer interface {
 	// and adds to all others. A cluster's first grant fails with FAILED_PRECONDITION
 	// (`servers_not_ready`) until all servers answer.
 	GrantRole(context.Context, *GrantRoleRequest) (*GrantRoleResponse, error)
-	// Revokes a role, with effect on open streams too. Fails with FAILED_PRECONDITION:
-	// `last_administrator`, `granted_everywhere` or `configured_administrator`.
+	// Revokes a role, with effect on open streams too. An administrator loses the role even if a server's
+	// configuration names them. Fails with FAILED_PRECONDITION: `last_administrator`, `granted_everywhere`,
+	// or `configured_administrator` while rights are not in force or before cluster version 27.
 	RevokeRole(context.Context, *RevokeRoleRequest) (*RevokeRoleResponse, error)
+	// Deletes all grants of a name, and has every server refuse its calls, whatever its groups or a server's
+	// configuration allow. Granting to it then fails with `name_revoked`. Fails with FAILED_PRECONDITION:
+	// `last_administrator`, or `release_too_old` before cluster version 27.
+	RevokeName(context.Context, *RevokeNameRequest) (*RevokeNameResponse, error)
 	// Reserves a ledger for the bank, or undoes the reservation. While rights are enforced, only the
 	// service Bank, and writers that are also lenders in that ledger, can then create the bank's
 	// accounts, book on the accounts that hold its state, or close and unlock deposits. The calls of
@@ -265,6 +286,9 @@ func (UnimplementedAccessServer) GrantRole(context.Context, *GrantRoleRequest) (
 }
 func (UnimplementedAccessServer) RevokeRole(context.Context, *RevokeRoleRequest) (*RevokeRoleResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method RevokeRole not implemented")
+}
+func (UnimplementedAccessServer) RevokeName(context.Context, *RevokeNameRequest) (*RevokeNameResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method RevokeName not implemented")
 }
 func (UnimplementedAccessServer) ReserveLedger(context.Context, *ReserveLedgerRequest) (*ReserveLedgerResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method ReserveLedger not implemented")
@@ -370,6 +394,24 @@ func _Access_RevokeRole_Handler(srv interface{}, ctx context.Context, dec func(i
 	}
 	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
 		return srv.(AccessServer).RevokeRole(ctx, req.(*RevokeRoleRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Access_RevokeName_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(RevokeNameRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(AccessServer).RevokeName(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Access_RevokeName_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(AccessServer).RevokeName(ctx, req.(*RevokeNameRequest))
 	}
 	return interceptor(ctx, in, info, handler)
 }
@@ -486,6 +528,10 @@ var Access_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "RevokeRole",
 			Handler:    _Access_RevokeRole_Handler,
+		},
+		{
+			MethodName: "RevokeName",
+			Handler:    _Access_RevokeName_Handler,
 		},
 		{
 			MethodName: "ReserveLedger",

@@ -2888,8 +2888,10 @@ type AccessStatus struct {
 	// ledger is not reserved or rights are not enforced. A server without a replica of the
 	// institutions' control records lists none.
 	UnprotectedLedgers []uint32 `protobuf:"varint,3,rep,packed,name=unprotected_ledgers,json=unprotectedLedgers,proto3" json:"unprotected_ledgers,omitempty"`
-	unknownFields      protoimpl.UnknownFields
-	sizeCache          protoimpl.SizeCache
+	// The settings that all servers should agree on. Empty up to release 0.5.0.
+	SecuritySettings []*SecuritySetting `protobuf:"bytes,4,rep,name=security_settings,json=securitySettings,proto3" json:"security_settings,omitempty"`
+	unknownFields    protoimpl.UnknownFields
+	sizeCache        protoimpl.SizeCache
 }
 
 func (x *AccessStatus) Reset() {
@@ -2943,6 +2945,67 @@ func (x *AccessStatus) GetUnprotectedLedgers() []uint32 {
 	return nil
 }
 
+func (x *AccessStatus) GetSecuritySettings() []*SecuritySetting {
+	if x != nil {
+		return x.SecuritySettings
+	}
+	return nil
+}
+
+type SecuritySetting struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The setting's path in the configuration, such as `access.administrators`.
+	Name string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	// A hash of its value, or of its file's content.
+	Digest        uint32 `protobuf:"varint,2,opt,name=digest,proto3" json:"digest,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *SecuritySetting) Reset() {
+	*x = SecuritySetting{}
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[40]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *SecuritySetting) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*SecuritySetting) ProtoMessage() {}
+
+func (x *SecuritySetting) ProtoReflect() protoreflect.Message {
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[40]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use SecuritySetting.ProtoReflect.Descriptor instead.
+func (*SecuritySetting) Descriptor() ([]byte, []int) {
+	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{40}
+}
+
+func (x *SecuritySetting) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *SecuritySetting) GetDigest() uint32 {
+	if x != nil {
+		return x.Digest
+	}
+	return 0
+}
+
 type Tls struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Which clients may connect without TLS: "off" (none), "loopback" or "all".
@@ -2962,7 +3025,7 @@ type Tls struct {
 
 func (x *Tls) Reset() {
 	*x = Tls{}
-	mi := &file_evenkeel_v1_cluster_proto_msgTypes[40]
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2974,7 +3037,7 @@ func (x *Tls) String() string {
 func (*Tls) ProtoMessage() {}
 
 func (x *Tls) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_cluster_proto_msgTypes[40]
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2987,7 +3050,7 @@ func (x *Tls) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Tls.ProtoReflect.Descriptor instead.
 func (*Tls) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{40}
+	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *Tls) GetPlaintext() string {
@@ -3036,7 +3099,7 @@ type Validity struct {
 
 func (x *Validity) Reset() {
 	*x = Validity{}
-	mi := &file_evenkeel_v1_cluster_proto_msgTypes[41]
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3048,7 +3111,7 @@ func (x *Validity) String() string {
 func (*Validity) ProtoMessage() {}
 
 func (x *Validity) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_cluster_proto_msgTypes[41]
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3061,7 +3124,7 @@ func (x *Validity) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Validity.ProtoReflect.Descriptor instead.
 func (*Validity) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{41}
+	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *Validity) GetFromMs() float64 {
@@ -3088,7 +3151,7 @@ type Program struct {
 
 func (x *Program) Reset() {
 	*x = Program{}
-	mi := &file_evenkeel_v1_cluster_proto_msgTypes[42]
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3100,7 +3163,7 @@ func (x *Program) String() string {
 func (*Program) ProtoMessage() {}
 
 func (x *Program) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_cluster_proto_msgTypes[42]
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3113,7 +3176,7 @@ func (x *Program) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Program.ProtoReflect.Descriptor instead.
 func (*Program) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{42}
+	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *Program) GetVersion() string {
@@ -3137,7 +3200,7 @@ type AuditTrouble struct {
 
 func (x *AuditTrouble) Reset() {
 	*x = AuditTrouble{}
-	mi := &file_evenkeel_v1_cluster_proto_msgTypes[43]
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3149,7 +3212,7 @@ func (x *AuditTrouble) String() string {
 func (*AuditTrouble) ProtoMessage() {}
 
 func (x *AuditTrouble) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_cluster_proto_msgTypes[43]
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3162,7 +3225,7 @@ func (x *AuditTrouble) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AuditTrouble.ProtoReflect.Descriptor instead.
 func (*AuditTrouble) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{43}
+	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *AuditTrouble) GetLog() uint32 {
@@ -3197,7 +3260,7 @@ type RefusedPeer struct {
 
 func (x *RefusedPeer) Reset() {
 	*x = RefusedPeer{}
-	mi := &file_evenkeel_v1_cluster_proto_msgTypes[44]
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3209,7 +3272,7 @@ func (x *RefusedPeer) String() string {
 func (*RefusedPeer) ProtoMessage() {}
 
 func (x *RefusedPeer) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_cluster_proto_msgTypes[44]
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3222,7 +3285,7 @@ func (x *RefusedPeer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RefusedPeer.ProtoReflect.Descriptor instead.
 func (*RefusedPeer) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{44}
+	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *RefusedPeer) GetServerId() uint32 {
@@ -3260,7 +3323,7 @@ type Recovery struct {
 
 func (x *Recovery) Reset() {
 	*x = Recovery{}
-	mi := &file_evenkeel_v1_cluster_proto_msgTypes[45]
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3272,7 +3335,7 @@ func (x *Recovery) String() string {
 func (*Recovery) ProtoMessage() {}
 
 func (x *Recovery) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_cluster_proto_msgTypes[45]
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3285,7 +3348,7 @@ func (x *Recovery) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Recovery.ProtoReflect.Descriptor instead.
 func (*Recovery) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{45}
+	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *Recovery) GetUnitId() uint32 {
@@ -3340,7 +3403,7 @@ type Zone struct {
 
 func (x *Zone) Reset() {
 	*x = Zone{}
-	mi := &file_evenkeel_v1_cluster_proto_msgTypes[46]
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3352,7 +3415,7 @@ func (x *Zone) String() string {
 func (*Zone) ProtoMessage() {}
 
 func (x *Zone) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_cluster_proto_msgTypes[46]
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3365,7 +3428,7 @@ func (x *Zone) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Zone.ProtoReflect.Descriptor instead.
 func (*Zone) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{46}
+	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *Zone) GetName() string {
@@ -3410,7 +3473,7 @@ type Server struct {
 
 func (x *Server) Reset() {
 	*x = Server{}
-	mi := &file_evenkeel_v1_cluster_proto_msgTypes[47]
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3422,7 +3485,7 @@ func (x *Server) String() string {
 func (*Server) ProtoMessage() {}
 
 func (x *Server) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_cluster_proto_msgTypes[47]
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3435,7 +3498,7 @@ func (x *Server) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Server.ProtoReflect.Descriptor instead.
 func (*Server) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{47}
+	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *Server) GetId() uint32 {
@@ -3485,7 +3548,7 @@ type LedgerInfo struct {
 
 func (x *LedgerInfo) Reset() {
 	*x = LedgerInfo{}
-	mi := &file_evenkeel_v1_cluster_proto_msgTypes[48]
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3497,7 +3560,7 @@ func (x *LedgerInfo) String() string {
 func (*LedgerInfo) ProtoMessage() {}
 
 func (x *LedgerInfo) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_cluster_proto_msgTypes[48]
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3510,7 +3573,7 @@ func (x *LedgerInfo) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LedgerInfo.ProtoReflect.Descriptor instead.
 func (*LedgerInfo) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{48}
+	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *LedgerInfo) GetNumber() uint32 {
@@ -3567,7 +3630,7 @@ type CreateLedgerRequest struct {
 
 func (x *CreateLedgerRequest) Reset() {
 	*x = CreateLedgerRequest{}
-	mi := &file_evenkeel_v1_cluster_proto_msgTypes[49]
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3579,7 +3642,7 @@ func (x *CreateLedgerRequest) String() string {
 func (*CreateLedgerRequest) ProtoMessage() {}
 
 func (x *CreateLedgerRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_cluster_proto_msgTypes[49]
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3592,7 +3655,7 @@ func (x *CreateLedgerRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateLedgerRequest.ProtoReflect.Descriptor instead.
 func (*CreateLedgerRequest) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{49}
+	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *CreateLedgerRequest) GetNumber() uint32 {
@@ -3634,7 +3697,7 @@ type CreateLedgerResponse struct {
 
 func (x *CreateLedgerResponse) Reset() {
 	*x = CreateLedgerResponse{}
-	mi := &file_evenkeel_v1_cluster_proto_msgTypes[50]
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3646,7 +3709,7 @@ func (x *CreateLedgerResponse) String() string {
 func (*CreateLedgerResponse) ProtoMessage() {}
 
 func (x *CreateLedgerResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_cluster_proto_msgTypes[50]
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3659,7 +3722,7 @@ func (x *CreateLedgerResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateLedgerResponse.ProtoReflect.Descriptor instead.
 func (*CreateLedgerResponse) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{50}
+	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *CreateLedgerResponse) GetLedger() *LedgerInfo {
@@ -3684,7 +3747,7 @@ type ListLedgersRequest struct {
 
 func (x *ListLedgersRequest) Reset() {
 	*x = ListLedgersRequest{}
-	mi := &file_evenkeel_v1_cluster_proto_msgTypes[51]
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3696,7 +3759,7 @@ func (x *ListLedgersRequest) String() string {
 func (*ListLedgersRequest) ProtoMessage() {}
 
 func (x *ListLedgersRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_cluster_proto_msgTypes[51]
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3709,7 +3772,7 @@ func (x *ListLedgersRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListLedgersRequest.ProtoReflect.Descriptor instead.
 func (*ListLedgersRequest) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{51}
+	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{52}
 }
 
 type ListLedgersResponse struct {
@@ -3721,7 +3784,7 @@ type ListLedgersResponse struct {
 
 func (x *ListLedgersResponse) Reset() {
 	*x = ListLedgersResponse{}
-	mi := &file_evenkeel_v1_cluster_proto_msgTypes[52]
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3733,7 +3796,7 @@ func (x *ListLedgersResponse) String() string {
 func (*ListLedgersResponse) ProtoMessage() {}
 
 func (x *ListLedgersResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_cluster_proto_msgTypes[52]
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3746,7 +3809,7 @@ func (x *ListLedgersResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListLedgersResponse.ProtoReflect.Descriptor instead.
 func (*ListLedgersResponse) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{52}
+	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *ListLedgersResponse) GetLedgers() []*LedgerInfo {
@@ -3768,7 +3831,7 @@ type AddServerRequest struct {
 
 func (x *AddServerRequest) Reset() {
 	*x = AddServerRequest{}
-	mi := &file_evenkeel_v1_cluster_proto_msgTypes[53]
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3780,7 +3843,7 @@ func (x *AddServerRequest) String() string {
 func (*AddServerRequest) ProtoMessage() {}
 
 func (x *AddServerRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_cluster_proto_msgTypes[53]
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3793,7 +3856,7 @@ func (x *AddServerRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AddServerRequest.ProtoReflect.Descriptor instead.
 func (*AddServerRequest) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{53}
+	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *AddServerRequest) GetServer() *Server {
@@ -3818,7 +3881,7 @@ type AddServerResponse struct {
 
 func (x *AddServerResponse) Reset() {
 	*x = AddServerResponse{}
-	mi := &file_evenkeel_v1_cluster_proto_msgTypes[54]
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3830,7 +3893,7 @@ func (x *AddServerResponse) String() string {
 func (*AddServerResponse) ProtoMessage() {}
 
 func (x *AddServerResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_cluster_proto_msgTypes[54]
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3843,7 +3906,7 @@ func (x *AddServerResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AddServerResponse.ProtoReflect.Descriptor instead.
 func (*AddServerResponse) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{54}
+	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{55}
 }
 
 type RemoveServersRequest struct {
@@ -3859,7 +3922,7 @@ type RemoveServersRequest struct {
 
 func (x *RemoveServersRequest) Reset() {
 	*x = RemoveServersRequest{}
-	mi := &file_evenkeel_v1_cluster_proto_msgTypes[55]
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3871,7 +3934,7 @@ func (x *RemoveServersRequest) String() string {
 func (*RemoveServersRequest) ProtoMessage() {}
 
 func (x *RemoveServersRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_cluster_proto_msgTypes[55]
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3884,7 +3947,7 @@ func (x *RemoveServersRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveServersRequest.ProtoReflect.Descriptor instead.
 func (*RemoveServersRequest) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{55}
+	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *RemoveServersRequest) GetServerIds() []uint32 {
@@ -3909,7 +3972,7 @@ type RemoveServersResponse struct {
 
 func (x *RemoveServersResponse) Reset() {
 	*x = RemoveServersResponse{}
-	mi := &file_evenkeel_v1_cluster_proto_msgTypes[56]
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3921,7 +3984,7 @@ func (x *RemoveServersResponse) String() string {
 func (*RemoveServersResponse) ProtoMessage() {}
 
 func (x *RemoveServersResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_cluster_proto_msgTypes[56]
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3934,7 +3997,7 @@ func (x *RemoveServersResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveServersResponse.ProtoReflect.Descriptor instead.
 func (*RemoveServersResponse) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{56}
+	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{57}
 }
 
 type DrainZoneRequest struct {
@@ -3946,7 +4009,7 @@ type DrainZoneRequest struct {
 
 func (x *DrainZoneRequest) Reset() {
 	*x = DrainZoneRequest{}
-	mi := &file_evenkeel_v1_cluster_proto_msgTypes[57]
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3958,7 +4021,7 @@ func (x *DrainZoneRequest) String() string {
 func (*DrainZoneRequest) ProtoMessage() {}
 
 func (x *DrainZoneRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_cluster_proto_msgTypes[57]
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3971,7 +4034,7 @@ func (x *DrainZoneRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DrainZoneRequest.ProtoReflect.Descriptor instead.
 func (*DrainZoneRequest) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{57}
+	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *DrainZoneRequest) GetZone() string {
@@ -3989,7 +4052,7 @@ type DrainZoneResponse struct {
 
 func (x *DrainZoneResponse) Reset() {
 	*x = DrainZoneResponse{}
-	mi := &file_evenkeel_v1_cluster_proto_msgTypes[58]
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4001,7 +4064,7 @@ func (x *DrainZoneResponse) String() string {
 func (*DrainZoneResponse) ProtoMessage() {}
 
 func (x *DrainZoneResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_cluster_proto_msgTypes[58]
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4014,7 +4077,7 @@ func (x *DrainZoneResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DrainZoneResponse.ProtoReflect.Descriptor instead.
 func (*DrainZoneResponse) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{58}
+	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{59}
 }
 
 type RestoreZoneRequest struct {
@@ -4026,7 +4089,7 @@ type RestoreZoneRequest struct {
 
 func (x *RestoreZoneRequest) Reset() {
 	*x = RestoreZoneRequest{}
-	mi := &file_evenkeel_v1_cluster_proto_msgTypes[59]
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4038,7 +4101,7 @@ func (x *RestoreZoneRequest) String() string {
 func (*RestoreZoneRequest) ProtoMessage() {}
 
 func (x *RestoreZoneRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_cluster_proto_msgTypes[59]
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4051,7 +4114,7 @@ func (x *RestoreZoneRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RestoreZoneRequest.ProtoReflect.Descriptor instead.
 func (*RestoreZoneRequest) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{59}
+	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *RestoreZoneRequest) GetZone() string {
@@ -4069,7 +4132,7 @@ type RestoreZoneResponse struct {
 
 func (x *RestoreZoneResponse) Reset() {
 	*x = RestoreZoneResponse{}
-	mi := &file_evenkeel_v1_cluster_proto_msgTypes[60]
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4081,7 +4144,7 @@ func (x *RestoreZoneResponse) String() string {
 func (*RestoreZoneResponse) ProtoMessage() {}
 
 func (x *RestoreZoneResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_cluster_proto_msgTypes[60]
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4094,7 +4157,7 @@ func (x *RestoreZoneResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RestoreZoneResponse.ProtoReflect.Descriptor instead.
 func (*RestoreZoneResponse) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{60}
+	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{61}
 }
 
 type ListOpenCrossingsRequest struct {
@@ -4112,7 +4175,7 @@ type ListOpenCrossingsRequest struct {
 
 func (x *ListOpenCrossingsRequest) Reset() {
 	*x = ListOpenCrossingsRequest{}
-	mi := &file_evenkeel_v1_cluster_proto_msgTypes[61]
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4124,7 +4187,7 @@ func (x *ListOpenCrossingsRequest) String() string {
 func (*ListOpenCrossingsRequest) ProtoMessage() {}
 
 func (x *ListOpenCrossingsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_cluster_proto_msgTypes[61]
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4137,7 +4200,7 @@ func (x *ListOpenCrossingsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListOpenCrossingsRequest.ProtoReflect.Descriptor instead.
 func (*ListOpenCrossingsRequest) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{61}
+	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *ListOpenCrossingsRequest) GetUnitId() uint32 {
@@ -4172,7 +4235,7 @@ type ListOpenCrossingsResponse struct {
 
 func (x *ListOpenCrossingsResponse) Reset() {
 	*x = ListOpenCrossingsResponse{}
-	mi := &file_evenkeel_v1_cluster_proto_msgTypes[62]
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4184,7 +4247,7 @@ func (x *ListOpenCrossingsResponse) String() string {
 func (*ListOpenCrossingsResponse) ProtoMessage() {}
 
 func (x *ListOpenCrossingsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_cluster_proto_msgTypes[62]
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4197,7 +4260,7 @@ func (x *ListOpenCrossingsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListOpenCrossingsResponse.ProtoReflect.Descriptor instead.
 func (*ListOpenCrossingsResponse) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{62}
+	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{63}
 }
 
 func (x *ListOpenCrossingsResponse) GetCrossings() []*OpenCrossing {
@@ -4238,7 +4301,7 @@ type OpenCrossing struct {
 
 func (x *OpenCrossing) Reset() {
 	*x = OpenCrossing{}
-	mi := &file_evenkeel_v1_cluster_proto_msgTypes[63]
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4250,7 +4313,7 @@ func (x *OpenCrossing) String() string {
 func (*OpenCrossing) ProtoMessage() {}
 
 func (x *OpenCrossing) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_cluster_proto_msgTypes[63]
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4263,7 +4326,7 @@ func (x *OpenCrossing) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OpenCrossing.ProtoReflect.Descriptor instead.
 func (*OpenCrossing) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{63}
+	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{64}
 }
 
 func (x *OpenCrossing) GetId() []byte {
@@ -4354,7 +4417,7 @@ type GetTrialBalanceRequest struct {
 
 func (x *GetTrialBalanceRequest) Reset() {
 	*x = GetTrialBalanceRequest{}
-	mi := &file_evenkeel_v1_cluster_proto_msgTypes[64]
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4366,7 +4429,7 @@ func (x *GetTrialBalanceRequest) String() string {
 func (*GetTrialBalanceRequest) ProtoMessage() {}
 
 func (x *GetTrialBalanceRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_cluster_proto_msgTypes[64]
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4379,7 +4442,7 @@ func (x *GetTrialBalanceRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetTrialBalanceRequest.ProtoReflect.Descriptor instead.
 func (*GetTrialBalanceRequest) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{64}
+	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{65}
 }
 
 func (x *GetTrialBalanceRequest) GetEpoch() uint32 {
@@ -4427,7 +4490,7 @@ type GetTrialBalanceResponse struct {
 
 func (x *GetTrialBalanceResponse) Reset() {
 	*x = GetTrialBalanceResponse{}
-	mi := &file_evenkeel_v1_cluster_proto_msgTypes[65]
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[66]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4439,7 +4502,7 @@ func (x *GetTrialBalanceResponse) String() string {
 func (*GetTrialBalanceResponse) ProtoMessage() {}
 
 func (x *GetTrialBalanceResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_cluster_proto_msgTypes[65]
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[66]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4452,7 +4515,7 @@ func (x *GetTrialBalanceResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetTrialBalanceResponse.ProtoReflect.Descriptor instead.
 func (*GetTrialBalanceResponse) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{65}
+	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{66}
 }
 
 func (x *GetTrialBalanceResponse) GetEpoch() uint32 {
@@ -4502,7 +4565,7 @@ type UnitCut struct {
 
 func (x *UnitCut) Reset() {
 	*x = UnitCut{}
-	mi := &file_evenkeel_v1_cluster_proto_msgTypes[66]
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4514,7 +4577,7 @@ func (x *UnitCut) String() string {
 func (*UnitCut) ProtoMessage() {}
 
 func (x *UnitCut) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_cluster_proto_msgTypes[66]
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4527,7 +4590,7 @@ func (x *UnitCut) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UnitCut.ProtoReflect.Descriptor instead.
 func (*UnitCut) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{66}
+	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{67}
 }
 
 func (x *UnitCut) GetUnit() uint32 {
@@ -4563,7 +4626,7 @@ type LedgerBalance struct {
 
 func (x *LedgerBalance) Reset() {
 	*x = LedgerBalance{}
-	mi := &file_evenkeel_v1_cluster_proto_msgTypes[67]
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4575,7 +4638,7 @@ func (x *LedgerBalance) String() string {
 func (*LedgerBalance) ProtoMessage() {}
 
 func (x *LedgerBalance) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_cluster_proto_msgTypes[67]
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4588,7 +4651,7 @@ func (x *LedgerBalance) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LedgerBalance.ProtoReflect.Descriptor instead.
 func (*LedgerBalance) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{67}
+	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{68}
 }
 
 func (x *LedgerBalance) GetLedger() uint32 {
@@ -4637,7 +4700,7 @@ type CodeBalance struct {
 
 func (x *CodeBalance) Reset() {
 	*x = CodeBalance{}
-	mi := &file_evenkeel_v1_cluster_proto_msgTypes[68]
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[69]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4649,7 +4712,7 @@ func (x *CodeBalance) String() string {
 func (*CodeBalance) ProtoMessage() {}
 
 func (x *CodeBalance) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_cluster_proto_msgTypes[68]
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[69]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4662,7 +4725,7 @@ func (x *CodeBalance) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CodeBalance.ProtoReflect.Descriptor instead.
 func (*CodeBalance) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{68}
+	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{69}
 }
 
 func (x *CodeBalance) GetCode() uint32 {
@@ -4725,7 +4788,7 @@ type ClearingPair struct {
 
 func (x *ClearingPair) Reset() {
 	*x = ClearingPair{}
-	mi := &file_evenkeel_v1_cluster_proto_msgTypes[69]
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[70]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4737,7 +4800,7 @@ func (x *ClearingPair) String() string {
 func (*ClearingPair) ProtoMessage() {}
 
 func (x *ClearingPair) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_cluster_proto_msgTypes[69]
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[70]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4750,7 +4813,7 @@ func (x *ClearingPair) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClearingPair.ProtoReflect.Descriptor instead.
 func (*ClearingPair) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{69}
+	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{70}
 }
 
 func (x *ClearingPair) GetFromUnitId() uint32 {
@@ -4873,7 +4936,7 @@ type Unit struct {
 
 func (x *Unit) Reset() {
 	*x = Unit{}
-	mi := &file_evenkeel_v1_cluster_proto_msgTypes[70]
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[71]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4885,7 +4948,7 @@ func (x *Unit) String() string {
 func (*Unit) ProtoMessage() {}
 
 func (x *Unit) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_cluster_proto_msgTypes[70]
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[71]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4898,7 +4961,7 @@ func (x *Unit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Unit.ProtoReflect.Descriptor instead.
 func (*Unit) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{70}
+	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{71}
 }
 
 func (x *Unit) GetId() uint32 {
@@ -5111,7 +5174,7 @@ type SnapshotProgress struct {
 
 func (x *SnapshotProgress) Reset() {
 	*x = SnapshotProgress{}
-	mi := &file_evenkeel_v1_cluster_proto_msgTypes[71]
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[72]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5123,7 +5186,7 @@ func (x *SnapshotProgress) String() string {
 func (*SnapshotProgress) ProtoMessage() {}
 
 func (x *SnapshotProgress) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_cluster_proto_msgTypes[71]
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[72]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5136,7 +5199,7 @@ func (x *SnapshotProgress) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotProgress.ProtoReflect.Descriptor instead.
 func (*SnapshotProgress) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{71}
+	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{72}
 }
 
 func (x *SnapshotProgress) GetFromServerId() uint32 {
@@ -5171,7 +5234,7 @@ type SlotRange struct {
 
 func (x *SlotRange) Reset() {
 	*x = SlotRange{}
-	mi := &file_evenkeel_v1_cluster_proto_msgTypes[72]
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[73]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5183,7 +5246,7 @@ func (x *SlotRange) String() string {
 func (*SlotRange) ProtoMessage() {}
 
 func (x *SlotRange) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_cluster_proto_msgTypes[72]
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[73]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5196,7 +5259,7 @@ func (x *SlotRange) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SlotRange.ProtoReflect.Descriptor instead.
 func (*SlotRange) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{72}
+	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{73}
 }
 
 func (x *SlotRange) GetFirst() uint32 {
@@ -5416,11 +5479,15 @@ const file_evenkeel_v1_cluster_proto_rawDesc = "" +
 	"\bUnitMove\x12\x17\n" +
 	"\aunit_id\x18\x01 \x01(\rR\x06unitId\x12&\n" +
 	"\x0ffrom_server_ids\x18\x02 \x03(\rR\rfromServerIds\x12\"\n" +
-	"\rto_server_ids\x18\x03 \x03(\rR\vtoServerIds\"v\n" +
+	"\rto_server_ids\x18\x03 \x03(\rR\vtoServerIds\"\xc1\x01\n" +
 	"\fAccessStatus\x12\x19\n" +
 	"\bin_force\x18\x01 \x01(\bR\ainForce\x12\x1a\n" +
 	"\btroubles\x18\x02 \x03(\tR\btroubles\x12/\n" +
-	"\x13unprotected_ledgers\x18\x03 \x03(\rR\x12unprotectedLedgers\"\xbe\x01\n" +
+	"\x13unprotected_ledgers\x18\x03 \x03(\rR\x12unprotectedLedgers\x12I\n" +
+	"\x11security_settings\x18\x04 \x03(\v2\x1c.evenkeel.v1.SecuritySettingR\x10securitySettings\"=\n" +
+	"\x0fSecuritySetting\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\x12\x16\n" +
+	"\x06digest\x18\x02 \x01(\rR\x06digest\"\xbe\x01\n" +
 	"\x03Tls\x12\x1c\n" +
 	"\tplaintext\x18\x01 \x01(\tR\tplaintext\x12#\n" +
 	"\rserial_number\x18\x02 \x01(\tR\fserialNumber\x12\"\n" +
@@ -5653,7 +5720,7 @@ func file_evenkeel_v1_cluster_proto_rawDescGZIP() []byte {
 }
 
 var file_evenkeel_v1_cluster_proto_enumTypes = make([]protoimpl.EnumInfo, 3)
-var file_evenkeel_v1_cluster_proto_msgTypes = make([]protoimpl.MessageInfo, 73)
+var file_evenkeel_v1_cluster_proto_msgTypes = make([]protoimpl.MessageInfo, 74)
 var file_evenkeel_v1_cluster_proto_goTypes = []any{
 	(Survives)(0),                     // 0: evenkeel.v1.Survives
 	(CrossingStep)(0),                 // 1: evenkeel.v1.CrossingStep
@@ -5698,50 +5765,51 @@ var file_evenkeel_v1_cluster_proto_goTypes = []any{
 	(*LayoutPlan)(nil),                // 40: evenkeel.v1.LayoutPlan
 	(*UnitMove)(nil),                  // 41: evenkeel.v1.UnitMove
 	(*AccessStatus)(nil),              // 42: evenkeel.v1.AccessStatus
-	(*Tls)(nil),                       // 43: evenkeel.v1.Tls
-	(*Validity)(nil),                  // 44: evenkeel.v1.Validity
-	(*Program)(nil),                   // 45: evenkeel.v1.Program
-	(*AuditTrouble)(nil),              // 46: evenkeel.v1.AuditTrouble
-	(*RefusedPeer)(nil),               // 47: evenkeel.v1.RefusedPeer
-	(*Recovery)(nil),                  // 48: evenkeel.v1.Recovery
-	(*Zone)(nil),                      // 49: evenkeel.v1.Zone
-	(*Server)(nil),                    // 50: evenkeel.v1.Server
-	(*LedgerInfo)(nil),                // 51: evenkeel.v1.LedgerInfo
-	(*CreateLedgerRequest)(nil),       // 52: evenkeel.v1.CreateLedgerRequest
-	(*CreateLedgerResponse)(nil),      // 53: evenkeel.v1.CreateLedgerResponse
-	(*ListLedgersRequest)(nil),        // 54: evenkeel.v1.ListLedgersRequest
-	(*ListLedgersResponse)(nil),       // 55: evenkeel.v1.ListLedgersResponse
-	(*AddServerRequest)(nil),          // 56: evenkeel.v1.AddServerRequest
-	(*AddServerResponse)(nil),         // 57: evenkeel.v1.AddServerResponse
-	(*RemoveServersRequest)(nil),      // 58: evenkeel.v1.RemoveServersRequest
-	(*RemoveServersResponse)(nil),     // 59: evenkeel.v1.RemoveServersResponse
-	(*DrainZoneRequest)(nil),          // 60: evenkeel.v1.DrainZoneRequest
-	(*DrainZoneResponse)(nil),         // 61: evenkeel.v1.DrainZoneResponse
-	(*RestoreZoneRequest)(nil),        // 62: evenkeel.v1.RestoreZoneRequest
-	(*RestoreZoneResponse)(nil),       // 63: evenkeel.v1.RestoreZoneResponse
-	(*ListOpenCrossingsRequest)(nil),  // 64: evenkeel.v1.ListOpenCrossingsRequest
-	(*ListOpenCrossingsResponse)(nil), // 65: evenkeel.v1.ListOpenCrossingsResponse
-	(*OpenCrossing)(nil),              // 66: evenkeel.v1.OpenCrossing
-	(*GetTrialBalanceRequest)(nil),    // 67: evenkeel.v1.GetTrialBalanceRequest
-	(*GetTrialBalanceResponse)(nil),   // 68: evenkeel.v1.GetTrialBalanceResponse
-	(*UnitCut)(nil),                   // 69: evenkeel.v1.UnitCut
-	(*LedgerBalance)(nil),             // 70: evenkeel.v1.LedgerBalance
-	(*CodeBalance)(nil),               // 71: evenkeel.v1.CodeBalance
-	(*ClearingPair)(nil),              // 72: evenkeel.v1.ClearingPair
-	(*Unit)(nil),                      // 73: evenkeel.v1.Unit
-	(*SnapshotProgress)(nil),          // 74: evenkeel.v1.SnapshotProgress
-	(*SlotRange)(nil),                 // 75: evenkeel.v1.SlotRange
+	(*SecuritySetting)(nil),           // 43: evenkeel.v1.SecuritySetting
+	(*Tls)(nil),                       // 44: evenkeel.v1.Tls
+	(*Validity)(nil),                  // 45: evenkeel.v1.Validity
+	(*Program)(nil),                   // 46: evenkeel.v1.Program
+	(*AuditTrouble)(nil),              // 47: evenkeel.v1.AuditTrouble
+	(*RefusedPeer)(nil),               // 48: evenkeel.v1.RefusedPeer
+	(*Recovery)(nil),                  // 49: evenkeel.v1.Recovery
+	(*Zone)(nil),                      // 50: evenkeel.v1.Zone
+	(*Server)(nil),                    // 51: evenkeel.v1.Server
+	(*LedgerInfo)(nil),                // 52: evenkeel.v1.LedgerInfo
+	(*CreateLedgerRequest)(nil),       // 53: evenkeel.v1.CreateLedgerRequest
+	(*CreateLedgerResponse)(nil),      // 54: evenkeel.v1.CreateLedgerResponse
+	(*ListLedgersRequest)(nil),        // 55: evenkeel.v1.ListLedgersRequest
+	(*ListLedgersResponse)(nil),       // 56: evenkeel.v1.ListLedgersResponse
+	(*AddServerRequest)(nil),          // 57: evenkeel.v1.AddServerRequest
+	(*AddServerResponse)(nil),         // 58: evenkeel.v1.AddServerResponse
+	(*RemoveServersRequest)(nil),      // 59: evenkeel.v1.RemoveServersRequest
+	(*RemoveServersResponse)(nil),     // 60: evenkeel.v1.RemoveServersResponse
+	(*DrainZoneRequest)(nil),          // 61: evenkeel.v1.DrainZoneRequest
+	(*DrainZoneResponse)(nil),         // 62: evenkeel.v1.DrainZoneResponse
+	(*RestoreZoneRequest)(nil),        // 63: evenkeel.v1.RestoreZoneRequest
+	(*RestoreZoneResponse)(nil),       // 64: evenkeel.v1.RestoreZoneResponse
+	(*ListOpenCrossingsRequest)(nil),  // 65: evenkeel.v1.ListOpenCrossingsRequest
+	(*ListOpenCrossingsResponse)(nil), // 66: evenkeel.v1.ListOpenCrossingsResponse
+	(*OpenCrossing)(nil),              // 67: evenkeel.v1.OpenCrossing
+	(*GetTrialBalanceRequest)(nil),    // 68: evenkeel.v1.GetTrialBalanceRequest
+	(*GetTrialBalanceResponse)(nil),   // 69: evenkeel.v1.GetTrialBalanceResponse
+	(*UnitCut)(nil),                   // 70: evenkeel.v1.UnitCut
+	(*LedgerBalance)(nil),             // 71: evenkeel.v1.LedgerBalance
+	(*CodeBalance)(nil),               // 72: evenkeel.v1.CodeBalance
+	(*ClearingPair)(nil),              // 73: evenkeel.v1.ClearingPair
+	(*Unit)(nil),                      // 74: evenkeel.v1.Unit
+	(*SnapshotProgress)(nil),          // 75: evenkeel.v1.SnapshotProgress
+	(*SlotRange)(nil),                 // 76: evenkeel.v1.SlotRange
 }
 var file_evenkeel_v1_cluster_proto_depIdxs = []int32{
-	49, // 0: evenkeel.v1.GetTopologyResponse.zones:type_name -> evenkeel.v1.Zone
-	50, // 1: evenkeel.v1.GetTopologyResponse.servers:type_name -> evenkeel.v1.Server
-	51, // 2: evenkeel.v1.GetTopologyResponse.ledgers:type_name -> evenkeel.v1.LedgerInfo
-	73, // 3: evenkeel.v1.GetTopologyResponse.units:type_name -> evenkeel.v1.Unit
-	47, // 4: evenkeel.v1.GetTopologyResponse.refused_peers:type_name -> evenkeel.v1.RefusedPeer
-	48, // 5: evenkeel.v1.GetTopologyResponse.recoveries:type_name -> evenkeel.v1.Recovery
-	46, // 6: evenkeel.v1.GetTopologyResponse.audit_troubles:type_name -> evenkeel.v1.AuditTrouble
-	45, // 7: evenkeel.v1.GetTopologyResponse.program:type_name -> evenkeel.v1.Program
-	43, // 8: evenkeel.v1.GetTopologyResponse.tls:type_name -> evenkeel.v1.Tls
+	50, // 0: evenkeel.v1.GetTopologyResponse.zones:type_name -> evenkeel.v1.Zone
+	51, // 1: evenkeel.v1.GetTopologyResponse.servers:type_name -> evenkeel.v1.Server
+	52, // 2: evenkeel.v1.GetTopologyResponse.ledgers:type_name -> evenkeel.v1.LedgerInfo
+	74, // 3: evenkeel.v1.GetTopologyResponse.units:type_name -> evenkeel.v1.Unit
+	48, // 4: evenkeel.v1.GetTopologyResponse.refused_peers:type_name -> evenkeel.v1.RefusedPeer
+	49, // 5: evenkeel.v1.GetTopologyResponse.recoveries:type_name -> evenkeel.v1.Recovery
+	47, // 6: evenkeel.v1.GetTopologyResponse.audit_troubles:type_name -> evenkeel.v1.AuditTrouble
+	46, // 7: evenkeel.v1.GetTopologyResponse.program:type_name -> evenkeel.v1.Program
+	44, // 8: evenkeel.v1.GetTopologyResponse.tls:type_name -> evenkeel.v1.Tls
 	42, // 9: evenkeel.v1.GetTopologyResponse.access:type_name -> evenkeel.v1.AccessStatus
 	0,  // 10: evenkeel.v1.GetTopologyResponse.survives:type_name -> evenkeel.v1.Survives
 	39, // 11: evenkeel.v1.GetTopologyResponse.arbiter:type_name -> evenkeel.v1.ArbiterStatus
@@ -5759,69 +5827,70 @@ var file_evenkeel_v1_cluster_proto_depIdxs = []int32{
 	40, // 23: evenkeel.v1.BalanceUnitsResponse.plan:type_name -> evenkeel.v1.LayoutPlan
 	0,  // 24: evenkeel.v1.SurviveRequest.survives:type_name -> evenkeel.v1.Survives
 	41, // 25: evenkeel.v1.LayoutPlan.moves:type_name -> evenkeel.v1.UnitMove
-	44, // 26: evenkeel.v1.Tls.chain:type_name -> evenkeel.v1.Validity
-	51, // 27: evenkeel.v1.CreateLedgerResponse.ledger:type_name -> evenkeel.v1.LedgerInfo
-	51, // 28: evenkeel.v1.ListLedgersResponse.ledgers:type_name -> evenkeel.v1.LedgerInfo
-	50, // 29: evenkeel.v1.AddServerRequest.server:type_name -> evenkeel.v1.Server
-	66, // 30: evenkeel.v1.ListOpenCrossingsResponse.crossings:type_name -> evenkeel.v1.OpenCrossing
-	1,  // 31: evenkeel.v1.OpenCrossing.step:type_name -> evenkeel.v1.CrossingStep
-	70, // 32: evenkeel.v1.GetTrialBalanceResponse.ledgers:type_name -> evenkeel.v1.LedgerBalance
-	69, // 33: evenkeel.v1.GetTrialBalanceResponse.cuts:type_name -> evenkeel.v1.UnitCut
-	71, // 34: evenkeel.v1.LedgerBalance.codes:type_name -> evenkeel.v1.CodeBalance
-	72, // 35: evenkeel.v1.LedgerBalance.pairs:type_name -> evenkeel.v1.ClearingPair
-	71, // 36: evenkeel.v1.LedgerBalance.settled:type_name -> evenkeel.v1.CodeBalance
-	75, // 37: evenkeel.v1.Unit.slots:type_name -> evenkeel.v1.SlotRange
-	2,  // 38: evenkeel.v1.Unit.role:type_name -> evenkeel.v1.Role
-	18, // 39: evenkeel.v1.Unit.placement:type_name -> evenkeel.v1.Placement
-	0,  // 40: evenkeel.v1.Unit.survives:type_name -> evenkeel.v1.Survives
-	74, // 41: evenkeel.v1.Unit.snapshot:type_name -> evenkeel.v1.SnapshotProgress
-	7,  // 42: evenkeel.v1.Cluster.GetTopology:input_type -> evenkeel.v1.GetTopologyRequest
-	52, // 43: evenkeel.v1.Cluster.CreateLedger:input_type -> evenkeel.v1.CreateLedgerRequest
-	54, // 44: evenkeel.v1.Cluster.ListLedgers:input_type -> evenkeel.v1.ListLedgersRequest
-	56, // 45: evenkeel.v1.Cluster.AddServer:input_type -> evenkeel.v1.AddServerRequest
-	58, // 46: evenkeel.v1.Cluster.RemoveServers:input_type -> evenkeel.v1.RemoveServersRequest
-	60, // 47: evenkeel.v1.Cluster.DrainZone:input_type -> evenkeel.v1.DrainZoneRequest
-	62, // 48: evenkeel.v1.Cluster.RestoreZone:input_type -> evenkeel.v1.RestoreZoneRequest
-	19, // 49: evenkeel.v1.Cluster.AddZone:input_type -> evenkeel.v1.AddZoneRequest
-	21, // 50: evenkeel.v1.Cluster.SetZone:input_type -> evenkeel.v1.SetZoneRequest
-	23, // 51: evenkeel.v1.Cluster.RemoveZone:input_type -> evenkeel.v1.RemoveZoneRequest
-	25, // 52: evenkeel.v1.Cluster.MoveUnit:input_type -> evenkeel.v1.MoveUnitRequest
-	27, // 53: evenkeel.v1.Cluster.PlaceUnit:input_type -> evenkeel.v1.PlaceUnitRequest
-	29, // 54: evenkeel.v1.Cluster.BalanceUnits:input_type -> evenkeel.v1.BalanceUnitsRequest
-	31, // 55: evenkeel.v1.Cluster.SetKeepers:input_type -> evenkeel.v1.SetKeepersRequest
-	33, // 56: evenkeel.v1.Cluster.Survive:input_type -> evenkeel.v1.SurviveRequest
-	37, // 57: evenkeel.v1.Cluster.ProbeArbiter:input_type -> evenkeel.v1.ProbeArbiterRequest
-	35, // 58: evenkeel.v1.Cluster.RelayEvents:input_type -> evenkeel.v1.RelayEventsRequest
-	64, // 59: evenkeel.v1.Cluster.ListOpenCrossings:input_type -> evenkeel.v1.ListOpenCrossingsRequest
-	67, // 60: evenkeel.v1.Cluster.GetTrialBalance:input_type -> evenkeel.v1.GetTrialBalanceRequest
-	3,  // 61: evenkeel.v1.Cluster.Archive:input_type -> evenkeel.v1.ArchiveRequest
-	5,  // 62: evenkeel.v1.Cluster.ReportFeed:input_type -> evenkeel.v1.ReportFeedRequest
-	8,  // 63: evenkeel.v1.Cluster.GetTopology:output_type -> evenkeel.v1.GetTopologyResponse
-	53, // 64: evenkeel.v1.Cluster.CreateLedger:output_type -> evenkeel.v1.CreateLedgerResponse
-	55, // 65: evenkeel.v1.Cluster.ListLedgers:output_type -> evenkeel.v1.ListLedgersResponse
-	57, // 66: evenkeel.v1.Cluster.AddServer:output_type -> evenkeel.v1.AddServerResponse
-	59, // 67: evenkeel.v1.Cluster.RemoveServers:output_type -> evenkeel.v1.RemoveServersResponse
-	61, // 68: evenkeel.v1.Cluster.DrainZone:output_type -> evenkeel.v1.DrainZoneResponse
-	63, // 69: evenkeel.v1.Cluster.RestoreZone:output_type -> evenkeel.v1.RestoreZoneResponse
-	20, // 70: evenkeel.v1.Cluster.AddZone:output_type -> evenkeel.v1.AddZoneResponse
-	22, // 71: evenkeel.v1.Cluster.SetZone:output_type -> evenkeel.v1.SetZoneResponse
-	24, // 72: evenkeel.v1.Cluster.RemoveZone:output_type -> evenkeel.v1.RemoveZoneResponse
-	26, // 73: evenkeel.v1.Cluster.MoveUnit:output_type -> evenkeel.v1.MoveUnitResponse
-	28, // 74: evenkeel.v1.Cluster.PlaceUnit:output_type -> evenkeel.v1.PlaceUnitResponse
-	30, // 75: evenkeel.v1.Cluster.BalanceUnits:output_type -> evenkeel.v1.BalanceUnitsResponse
-	32, // 76: evenkeel.v1.Cluster.SetKeepers:output_type -> evenkeel.v1.SetKeepersResponse
-	34, // 77: evenkeel.v1.Cluster.Survive:output_type -> evenkeel.v1.SurviveResponse
-	38, // 78: evenkeel.v1.Cluster.ProbeArbiter:output_type -> evenkeel.v1.ProbeArbiterResponse
-	36, // 79: evenkeel.v1.Cluster.RelayEvents:output_type -> evenkeel.v1.RelayEventsResponse
-	65, // 80: evenkeel.v1.Cluster.ListOpenCrossings:output_type -> evenkeel.v1.ListOpenCrossingsResponse
-	68, // 81: evenkeel.v1.Cluster.GetTrialBalance:output_type -> evenkeel.v1.GetTrialBalanceResponse
-	4,  // 82: evenkeel.v1.Cluster.Archive:output_type -> evenkeel.v1.ArchiveResponse
-	6,  // 83: evenkeel.v1.Cluster.ReportFeed:output_type -> evenkeel.v1.ReportFeedResponse
-	63, // [63:84] is the sub-list for method output_type
-	42, // [42:63] is the sub-list for method input_type
-	42, // [42:42] is the sub-list for extension type_name
-	42, // [42:42] is the sub-list for extension extendee
-	0,  // [0:42] is the sub-list for field type_name
+	43, // 26: evenkeel.v1.AccessStatus.security_settings:type_name -> evenkeel.v1.SecuritySetting
+	45, // 27: evenkeel.v1.Tls.chain:type_name -> evenkeel.v1.Validity
+	52, // 28: evenkeel.v1.CreateLedgerResponse.ledger:type_name -> evenkeel.v1.LedgerInfo
+	52, // 29: evenkeel.v1.ListLedgersResponse.ledgers:type_name -> evenkeel.v1.LedgerInfo
+	51, // 30: evenkeel.v1.AddServerRequest.server:type_name -> evenkeel.v1.Server
+	67, // 31: evenkeel.v1.ListOpenCrossingsResponse.crossings:type_name -> evenkeel.v1.OpenCrossing
+	1,  // 32: evenkeel.v1.OpenCrossing.step:type_name -> evenkeel.v1.CrossingStep
+	71, // 33: evenkeel.v1.GetTrialBalanceResponse.ledgers:type_name -> evenkeel.v1.LedgerBalance
+	70, // 34: evenkeel.v1.GetTrialBalanceResponse.cuts:type_name -> evenkeel.v1.UnitCut
+	72, // 35: evenkeel.v1.LedgerBalance.codes:type_name -> evenkeel.v1.CodeBalance
+	73, // 36: evenkeel.v1.LedgerBalance.pairs:type_name -> evenkeel.v1.ClearingPair
+	72, // 37: evenkeel.v1.LedgerBalance.settled:type_name -> evenkeel.v1.CodeBalance
+	76, // 38: evenkeel.v1.Unit.slots:type_name -> evenkeel.v1.SlotRange
+	2,  // 39: evenkeel.v1.Unit.role:type_name -> evenkeel.v1.Role
+	18, // 40: evenkeel.v1.Unit.placement:type_name -> evenkeel.v1.Placement
+	0,  // 41: evenkeel.v1.Unit.survives:type_name -> evenkeel.v1.Survives
+	75, // 42: evenkeel.v1.Unit.snapshot:type_name -> evenkeel.v1.SnapshotProgress
+	7,  // 43: evenkeel.v1.Cluster.GetTopology:input_type -> evenkeel.v1.GetTopologyRequest
+	53, // 44: evenkeel.v1.Cluster.CreateLedger:input_type -> evenkeel.v1.CreateLedgerRequest
+	55, // 45: evenkeel.v1.Cluster.ListLedgers:input_type -> evenkeel.v1.ListLedgersRequest
+	57, // 46: evenkeel.v1.Cluster.AddServer:input_type -> evenkeel.v1.AddServerRequest
+	59, // 47: evenkeel.v1.Cluster.RemoveServers:input_type -> evenkeel.v1.RemoveServersRequest
+	61, // 48: evenkeel.v1.Cluster.DrainZone:input_type -> evenkeel.v1.DrainZoneRequest
+	63, // 49: evenkeel.v1.Cluster.RestoreZone:input_type -> evenkeel.v1.RestoreZoneRequest
+	19, // 50: evenkeel.v1.Cluster.AddZone:input_type -> evenkeel.v1.AddZoneRequest
+	21, // 51: evenkeel.v1.Cluster.SetZone:input_type -> evenkeel.v1.SetZoneRequest
+	23, // 52: evenkeel.v1.Cluster.RemoveZone:input_type -> evenkeel.v1.RemoveZoneRequest
+	25, // 53: evenkeel.v1.Cluster.MoveUnit:input_type -> evenkeel.v1.MoveUnitRequest
+	27, // 54: evenkeel.v1.Cluster.PlaceUnit:input_type -> evenkeel.v1.PlaceUnitRequest
+	29, // 55: evenkeel.v1.Cluster.BalanceUnits:input_type -> evenkeel.v1.BalanceUnitsRequest
+	31, // 56: evenkeel.v1.Cluster.SetKeepers:input_type -> evenkeel.v1.SetKeepersRequest
+	33, // 57: evenkeel.v1.Cluster.Survive:input_type -> evenkeel.v1.SurviveRequest
+	37, // 58: evenkeel.v1.Cluster.ProbeArbiter:input_type -> evenkeel.v1.ProbeArbiterRequest
+	35, // 59: evenkeel.v1.Cluster.RelayEvents:input_type -> evenkeel.v1.RelayEventsRequest
+	65, // 60: evenkeel.v1.Cluster.ListOpenCrossings:input_type -> evenkeel.v1.ListOpenCrossingsRequest
+	68, // 61: evenkeel.v1.Cluster.GetTrialBalance:input_type -> evenkeel.v1.GetTrialBalanceRequest
+	3,  // 62: evenkeel.v1.Cluster.Archive:input_type -> evenkeel.v1.ArchiveRequest
+	5,  // 63: evenkeel.v1.Cluster.ReportFeed:input_type -> evenkeel.v1.ReportFeedRequest
+	8,  // 64: evenkeel.v1.Cluster.GetTopology:output_type -> evenkeel.v1.GetTopologyResponse
+	54, // 65: evenkeel.v1.Cluster.CreateLedger:output_type -> evenkeel.v1.CreateLedgerResponse
+	56, // 66: evenkeel.v1.Cluster.ListLedgers:output_type -> evenkeel.v1.ListLedgersResponse
+	58, // 67: evenkeel.v1.Cluster.AddServer:output_type -> evenkeel.v1.AddServerResponse
+	60, // 68: evenkeel.v1.Cluster.RemoveServers:output_type -> evenkeel.v1.RemoveServersResponse
+	62, // 69: evenkeel.v1.Cluster.DrainZone:output_type -> evenkeel.v1.DrainZoneResponse
+	64, // 70: evenkeel.v1.Cluster.RestoreZone:output_type -> evenkeel.v1.RestoreZoneResponse
+	20, // 71: evenkeel.v1.Cluster.AddZone:output_type -> evenkeel.v1.AddZoneResponse
+	22, // 72: evenkeel.v1.Cluster.SetZone:output_type -> evenkeel.v1.SetZoneResponse
+	24, // 73: evenkeel.v1.Cluster.RemoveZone:output_type -> evenkeel.v1.RemoveZoneResponse
+	26, // 74: evenkeel.v1.Cluster.MoveUnit:output_type -> evenkeel.v1.MoveUnitResponse
+	28, // 75: evenkeel.v1.Cluster.PlaceUnit:output_type -> evenkeel.v1.PlaceUnitResponse
+	30, // 76: evenkeel.v1.Cluster.BalanceUnits:output_type -> evenkeel.v1.BalanceUnitsResponse
+	32, // 77: evenkeel.v1.Cluster.SetKeepers:output_type -> evenkeel.v1.SetKeepersResponse
+	34, // 78: evenkeel.v1.Cluster.Survive:output_type -> evenkeel.v1.SurviveResponse
+	38, // 79: evenkeel.v1.Cluster.ProbeArbiter:output_type -> evenkeel.v1.ProbeArbiterResponse
+	36, // 80: evenkeel.v1.Cluster.RelayEvents:output_type -> evenkeel.v1.RelayEventsResponse
+	66, // 81: evenkeel.v1.Cluster.ListOpenCrossings:output_type -> evenkeel.v1.ListOpenCrossingsResponse
+	69, // 82: evenkeel.v1.Cluster.GetTrialBalance:output_type -> evenkeel.v1.GetTrialBalanceResponse
+	4,  // 83: evenkeel.v1.Cluster.Archive:output_type -> evenkeel.v1.ArchiveResponse
+	6,  // 84: evenkeel.v1.Cluster.ReportFeed:output_type -> evenkeel.v1.ReportFeedResponse
+	64, // [64:85] is the sub-list for method output_type
+	43, // [43:64] is the sub-list for method input_type
+	43, // [43:43] is the sub-list for extension type_name
+	43, // [43:43] is the sub-list for extension extendee
+	0,  // [0:43] is the sub-list for field type_name
 }
 
 func init() { file_evenkeel_v1_cluster_proto_init() }
@@ -5839,7 +5908,7 @@ func file_evenkeel_v1_cluster_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_evenkeel_v1_cluster_proto_rawDesc), len(file_evenkeel_v1_cluster_proto_rawDesc)),
 			NumEnums:      3,
-			NumMessages:   73,
+			NumMessages:   74,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -17,6 +17,8 @@ import {
 } from './format.ts';
 import { HashChain } from './hash-chain.ts';
 import {
+  ACTIVITY_BYTES_MAX,
+  CALLS_BYTES_MAX,
   DETAIL_CHARS_MAX,
   FIELD_CHARS_MAX,
   MEASURE_MS,
@@ -48,6 +50,8 @@ export interface AccessRecord {
 
 export type ChainHeads = Readonly<Record<RecordChain, ChainHead>>;
 
+const ARCHIVE_HINT = "run 'evenkeel backup --access-log'";
+
 /** Records that are written together with one sync (group commit). */
 interface Batch {
   readonly entries: RecordEntry[];
@@ -73,8 +77,15 @@ export class AccessLog {
    * the gap.
    */
   readonly #tallies = { calls: new RecordTally(), refusals: new RecordTally() };
-  readonly #measureTimer = setInterval(() => void this.#measure(), MEASURE_MS).unref();
-  readonly #quotas = new LogQuotas();
+  /** Payments and reads that had no space. They are written only once a minute, or they would fill the log. */
+  readonly #overQuota = new RecordTally();
+  readonly #measureTimer = setInterval(() => {
+    this.#tallies.calls.putBack(this.#overQuota.take());
+    this.#writeTalliesSoon();
+    void this.#measure();
+  }, MEASURE_MS).unref();
+  readonly #quotas = new LogQuotas(CALLS_BYTES_MAX);
+  readonly #activityQuotas = new LogQuotas(ACTIVITY_BYTES_MAX);
   readonly #reads = new FairSlots<object>(READS_WAITING_MAX, READS_RESERVE);
   #tallyTimer: NodeJS.Timeout | null = null;
   #nextBatch: Batch | null = null;
@@ -96,10 +107,10 @@ export class AccessLog {
 
   /**
    * How close the log is to refusing calls: the used fraction of its capacity, or of any one
-   * caller's quota, whichever is highest. At 1, some caller is refused.
+   * caller's quota, whichever is highest. At 1, some caller is refused, or its payments and reads are left out.
    */
   get usedRatio(): number {
-    return this.#quotas.usedRatio;
+    return Math.max(this.#quotas.usedRatio, this.#activityQuotas.usedRatio);
   }
 
   /**
@@ -109,9 +120,7 @@ export class AccessLog {
   refusalOf(name: string, isStaff: boolean): EvenkeelError | null {
     if (isStaff && this.archivers.includes(name)) return null;
     const why = this.#quotas.refusalOf(name, isStaff);
-    return why === null
-      ? null
-      : failed('written', new Error(`${why}: run 'evenkeel backup --access-log'`));
+    return why === null ? null : failed('written', new Error(`${why}: ${ARCHIVE_HINT}`));
   }
 
   /**
@@ -129,19 +138,39 @@ export class AccessLog {
    * `access_log_failed`. A call is logged before it runs, and again with its outcome. Set `isOwed`
    * for that second record, so that it is accepted even if the caller has too many lines queued.
    */
-  async write(record: AccessRecord, isOwed = false): Promise<void> {
+  write(record: AccessRecord, isOwed = false): Promise<void> {
+    return this.#write(record, isOwed, this.#quotas);
+  }
+
+  /**
+   * Appends a record about a payment or a read, like `write`. These have a quota of their own and only a
+   * part of the log, so that they never cause an administrative call or a decision on a loan to be refused.
+   */
+  writeActivity(record: AccessRecord, isOwed = false): Promise<void> {
+    const why = isOwed ? null : this.#activityQuotas.refusalOf(record.who, true);
+    if (why === null) return this.#write(record, isOwed, this.#activityQuotas);
+    this.#overQuota.add(leftOut(entryOf(record), record.who, record.from));
+    return Promise.reject(failed('written', new Error(`${why}: ${ARCHIVE_HINT}`)));
+  }
+
+  /** Appends a record, and charges it to `quotas`. */
+  async #write(record: AccessRecord, isOwed: boolean, quotas: LogQuotas): Promise<void> {
     const entry = entryOf(record);
     try {
       this.#checkOpen();
       this.#nextBatch ??= this.#newBatch();
       const { entries, linesByName, durable } = this.#nextBatch;
-      const lines = linesByName.get(record.who) ?? 0;
+      // Payments and reads must not use up the queue of a caller's other lines either.
+      const queue = quotas === this.#quotas ? record.who : `activity of ${record.who}`;
+      const lines = linesByName.get(queue) ?? 0;
       if (lines >= WRITES_WAITING_MAX && !isOwed)
         throw new Error('too many lines are waiting to be written');
-      linesByName.set(record.who, lines + 1);
+      linesByName.set(queue, lines + 1);
       entries.push(entry);
       await durable;
-      this.#quotas.add(record.who, encodeLines(EMPTY_HEAD, [entry]).bytes.length);
+      const { length } = encodeLines(EMPTY_HEAD, [entry]).bytes;
+      for (const one of [this.#quotas, this.#activityQuotas])
+        one.add(one === quotas ? record.who : null, length);
     } catch (error) {
       // Retrying the write of this count is also how the log detects that it has recovered.
       this.#tallies.calls.add(leftOut(entry, entry.who, entry.from));
@@ -210,6 +239,7 @@ export class AccessLog {
     clearInterval(this.#measureTimer);
     if (this.#tallyTimer !== null) clearTimeout(this.#tallyTimer);
     await this.#lastBatchEnded;
+    this.#tallies.calls.putBack(this.#overQuota.take());
     await this.#writeTallies();
     await this.#disk.idle();
   }
@@ -217,7 +247,9 @@ export class AccessLog {
   async #measure(): Promise<void> {
     const measured = this.#disk.run(() => this.#chain('calls').bytes());
     await measured.then(
-      (bytes) => this.#quotas.setUsedBytes(bytes),
+      (bytes) => {
+        for (const one of [this.#quotas, this.#activityQuotas]) one.setUsedBytes(bytes);
+      },
       () => {},
     );
   }

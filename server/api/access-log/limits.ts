@@ -18,7 +18,10 @@ export interface ChainRetention {
   readonly fullBytes?: number;
 }
 
-export const CALLS_BYTES_MAX = 1_024 * MIB;
+/** Size of the chain `calls` at which it accepts no more lines about payments and reads. */
+export const ACTIVITY_BYTES_MAX = 1_024 * MIB;
+/** Size of the chain `calls` at which it refuses the other calls too. */
+export const CALLS_BYTES_MAX = ACTIVITY_BYTES_MAX + 1_024 * MIB;
 /**
  * Space in the access log that only callers with an administrative or compliance role may fill. As
  * an exception, a caller that has logged less than QUOTA_BYTES_MIN, such as the end-of-day job, may

@@ -11,7 +11,7 @@ function flood(shares: LogQuotas, name: string, isStaff = false): number {
 }
 
 it('gives each name half of what is left, a little to a latecomer, and the reserve only to staff', () => {
-  const shares = new LogQuotas();
+  const shares = new LogQuotas(1_024 * MIB);
   expect(['a', 'b', 'c', 'd'].map((name) => flood(shares, name))).toEqual([512, 256, 128, 1]);
   expect(shares.refusalOf('d', false)).toContain('reserved for administration');
   expect(shares.refusalOf('day-close', false)).toBeNull();
@@ -21,7 +21,7 @@ it('gives each name half of what is left, a little to a latecomer, and the reser
 });
 
 it('warns before a name is refused, and frees quota once files are archived', () => {
-  const shares = new LogQuotas();
+  const shares = new LogQuotas(1_024 * MIB);
   shares.add('a', 448 * MIB);
   expect(shares.usedRatio).toBeGreaterThan(0.75);
   expect(flood(shares, 'a')).toBe(64);
@@ -32,10 +32,10 @@ it('warns before a name is refused, and frees quota once files are archived', ()
 
 it('gives a name a new quota at each start, but the reserve only if it is staff', () => {
   const afterStarts = (isStaff: boolean): LogQuotas => {
-    let shares = new LogQuotas();
+    let shares = new LogQuotas(1_024 * MIB);
     for (let starts = 0, used = 0; starts < 11; starts += 1) {
       used += flood(shares, 'a', isStaff) * MIB;
-      shares = new LogQuotas();
+      shares = new LogQuotas(1_024 * MIB);
       shares.setUsedBytes(used);
     }
     return shares;

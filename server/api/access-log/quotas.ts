@@ -1,4 +1,4 @@
-import { CALLS_BYTES_MAX, QUOTA_BYTES_MIN, STAFF_RESERVE_BYTES } from './limits.ts';
+import { QUOTA_BYTES_MIN, STAFF_RESERVE_BYTES } from './limits.ts';
 
 /**
  * Divides the access log's disk space among callers, so that one of them can't fill it. A caller
@@ -7,7 +7,12 @@ import { CALLS_BYTES_MAX, QUOTA_BYTES_MIN, STAFF_RESERVE_BYTES } from './limits.
  */
 export class LogQuotas {
   readonly #byName = new Map<string, number>();
+  readonly #capacityBytes: number;
   #usedBytes = 0;
+
+  constructor(capacityBytes: number) {
+    this.#capacityBytes = capacityBytes;
+  }
 
   /**
    * How close the access log is to refusing calls: the used fraction of its capacity, or of any one
@@ -15,23 +20,24 @@ export class LogQuotas {
    */
   get usedRatio(): number {
     const most = this.#byName.values().reduce((a, b) => Math.max(a, b), 0);
-    return Math.max(this.#usedBytes / CALLS_BYTES_MAX, Math.min(1, most / this.#quotaBytes));
+    return Math.max(this.#usedBytes / this.#capacityBytes, Math.min(1, most / this.#quotaBytes));
   }
 
   /** Returns why the access log accepts no more calls from this name, or null if it does. */
   refusalOf(name: string, isStaff: boolean): string | null {
-    if (this.#usedBytes >= CALLS_BYTES_MAX) return 'it is full';
+    if (this.#usedBytes >= this.#capacityBytes) return 'it is full';
     const used = this.#byName.get(name) ?? 0;
     if (used >= this.#quotaBytes) return `${name} has used its share of it`;
     // The end-of-day runner writes a few lines a day, and must close its days whatever others have
     // written.
     const reserve = used < QUOTA_BYTES_MIN ? STAFF_RESERVE_BYTES / 2 : STAFF_RESERVE_BYTES;
-    const isReserved = !isStaff && CALLS_BYTES_MAX - this.#usedBytes <= reserve;
+    const isReserved = !isStaff && this.#capacityBytes - this.#usedBytes <= reserve;
     return isReserved ? 'the rest of it is reserved for administration' : null;
   }
 
-  add(name: string, bytes: number): void {
-    this.#byName.set(name, (this.#byName.get(name) ?? 0) + bytes);
+  /** Counts written bytes. With `name` null they take up space, but nobody's quota. */
+  add(name: string | null, bytes: number): void {
+    if (name !== null) this.#byName.set(name, (this.#byName.get(name) ?? 0) + bytes);
     this.#usedBytes += bytes;
   }
 
@@ -47,6 +53,6 @@ export class LogQuotas {
   }
 
   get #quotaBytes(): number {
-    return Math.max(CALLS_BYTES_MAX - this.#usedBytes, QUOTA_BYTES_MIN);
+    return Math.max(this.#capacityBytes - this.#usedBytes, QUOTA_BYTES_MIN);
   }
 }

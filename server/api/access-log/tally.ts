@@ -1,7 +1,7 @@
 import type { RecordEntry } from './format.ts';
 import { TALLY_LINES_MAX, TALLY_LINES_PER_CALLER_MAX } from './limits.ts';
 
-const LEFT_OUT = 'left_out';
+export const LEFT_OUT = 'left_out';
 
 /**
  * Returns a placeholder entry for records that were dropped, which keeps only their time and count.

@@ -13,8 +13,10 @@ import { AccessAdmin } from './administration.ts';
 import { Authority } from './authority.ts';
 import type { CallLoggerDeps } from './call-logger.ts';
 import type { CallerDeps } from './caller.ts';
+import { ConfigurationReport } from './configuration-report.ts';
 import type { Issuers } from './issuers.ts';
 import { type AccessReadiness, readinessOf, replyFrom } from './readiness.ts';
+import { type SecuritySetting, securitySettingsOf } from './security-settings.ts';
 
 export interface AccessOptions {
   readonly config: ServerConfig;
@@ -23,6 +25,8 @@ export interface AccessOptions {
   readonly tls: ServerTls | null;
   readonly issuers: Issuers | null;
   readonly log: LogLine;
+  /** Returns a text that identifies the keys of this server's audit secret file. */
+  readonly auditKeys: () => string;
   /**
    * Makes calls to the other servers under this server's identity. `AccessControl.close` closes it.
    */
@@ -42,6 +46,8 @@ export interface AccessDeps extends CallerDeps, CallLoggerDeps {
 export interface AccessControl extends AccessDeps {
   /** Returns one message for each access-control problem that operators must fix. */
   problems(): string[];
+  /** Returns the settings that `status` and an alert compare between the servers. */
+  securitySettings(): SecuritySetting[];
   close(): Promise<void>;
 }
 
@@ -69,6 +75,7 @@ export function openAccess(options: AccessOptions): AccessControl {
     );
     return [readiness, ...(await Promise.all(replies))].sort((a, b) => a.serverId - b.serverId);
   };
+  const report = new ConfigurationReport(core, authority, config.server);
   const keys = issuers?.all.map((one) => one.keys) ?? [];
   for (const one of keys) one.watch();
   return {
@@ -78,6 +85,8 @@ export function openAccess(options: AccessOptions): AccessControl {
     administration: new AccessAdmin({
       authority,
       changes: core.changes,
+      version: core.version,
+      reportConfiguration: () => report.send(),
       askServers,
       time: () => core.time,
       namedServers: () => (tls === null ? [] : serversOf(config, core.registry.topology)),
@@ -93,9 +102,11 @@ export function openAccess(options: AccessOptions): AccessControl {
         accessLog.problem,
         securityGapOf(authority, readiness),
       ].filter(Boolean),
+    securitySettings: () => securitySettingsOf(config, tls, options.auditKeys()),
     close: () => {
       for (const one of keys) one.close();
       witness.close();
+      report.close();
       calls.close();
       return accessLog.close();
     },

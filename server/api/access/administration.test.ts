@@ -91,7 +91,6 @@ describe('a cluster that began without rights', () => {
 
   it('keeps its last administrator', async () => {
     await expect(cluster.revoke('local', 'administrator')).rejects.toThrow('last_administrator');
-    await expect(cluster.revoke(ROOT, 'administrator')).rejects.toThrow('configured_administrator');
   });
 
   it('with four eyes, makes an operator only once somebody else has approved', async () => {
@@ -252,4 +251,18 @@ it("drops a revoked administrator's request, but not that of one removed from th
   await cluster.ready();
   const { waiting } = await (await cluster.as(BOB)).call(method.listGrants, {});
   expect(waiting).toMatchObject([{ askedBy: 'cert:set' }]);
+});
+
+it('takes the role from a configured administrator on every server, unless she is the last', async () => {
+  const cluster = await GuardedCluster.start(3, { administrators: [ROOT, BOB] });
+  onTestFinished(() => cluster.remove());
+  expect((await cluster.revoke(BOB, 'administrator')).changed).toBe(true);
+  await expect(cluster.revoke(ROOT, 'administrator')).rejects.toThrow('last_administrator');
+  await cluster.stop(3);
+  await cluster.start(3, { administrators: [ROOT, BOB] });
+  await cluster.ready();
+  for (const at of [1, 3])
+    await expect((await cluster.as(BOB, at)).call(method.listGrants, {})).rejects.toThrow(
+      'PERMISSION_DENIED',
+    );
 });

@@ -1,5 +1,6 @@
 import { randomUUID } from 'node:crypto';
-import { LOCAL } from '../../core/access/grant.ts';
+import { RuleVersion } from '../../../ledger/layout.ts';
+import { hasScope, LOCAL } from '../../core/access/grant.ts';
 import { EvenkeelError } from '../../core/error.ts';
 import type { ClusterChanges } from '../../core/gateway/cluster-changes.ts';
 import {
@@ -15,7 +16,9 @@ import {
   INITIAL_ACCESS,
   noSuchRequest,
 } from '../../core/registry/access-state.ts';
+import { administratorsIn, isConfiguredNameValid } from '../../core/registry/administrators.ts';
 import { changeProblem } from '../../core/registry/cluster-change.ts';
+import { type ClusterVersion, tooOldError } from '../../core/registry/cluster-version.ts';
 import { type ClusterTime, currentTimeMs } from '../../core/server/cluster-time.ts';
 import { isLoopback } from '../../system/config/checks.ts';
 import { certNameOf, type ServerRow } from '../../system/config/servers.ts';
@@ -29,6 +32,9 @@ import { SingleFlight } from './single-flight.ts';
 export interface AdministrationDeps {
   readonly authority: Authority;
   readonly changes: Pick<ClusterChanges, 'changeAccess'>;
+  readonly version: Pick<ClusterVersion, 'refusal'>;
+  /** Resolves once the registry has this server's configured administrators, if it can have them. */
+  readonly reportConfiguration: () => Promise<void>;
   /**
    * Fetches every server's security settings. Rejects unless all servers answer, which proves that
    * their releases can read log entries about rights.
@@ -60,12 +66,10 @@ export class AccessAdmin {
   async changeRights(caller: Caller, change: RightsUpdate, signal: AbortSignal): Promise<boolean> {
     const { authority } = this.#deps;
     await this.#reauthorize(caller);
+    await this.#deps.reportConfiguration();
     if (change.change === 'enable') await this.#assertMayEnable(change.fourEyes);
     else if (authority.state === INITIAL_ACCESS) await this.#deps.askServers();
-    if (change.change === 'revoke' && change.role === 'administrator') {
-      this.#assertNotConfigured(change.name);
-    }
-    const outcome = await this.#send(caller, change, signal);
+    const outcome = await this.#send(caller, this.#forClusterVersion(change), signal);
     return outcome.outcome === 'done' && outcome.changed;
   }
 
@@ -155,11 +159,13 @@ export class AccessAdmin {
   async #assertMayEnable(fourEyes: boolean): Promise<void> {
     const servers = await this.#deps.askServers();
     assertReady(servers);
-    const configured = servers.flatMap(({ administrators }) => administrators);
+    const configured = servers
+      .flatMap(({ administrators }) => administrators)
+      .filter((name) => isConfiguredNameValid(this.#deps.authority.state, name));
     const all = new Set([...configured, ...this.#deps.authority.grantedAdministrators]);
     all.delete(LOCAL);
     if (!fourEyes || all.size >= 2) return;
-    const text = `nobody could approve what ${configured[0]} asks for: four eyes need two administrators other than ${LOCAL}, so grant the role first`;
+    const text = `nobody could approve what ${[...all][0] ?? LOCAL} asks for: four eyes need two administrators other than ${LOCAL}, so grant the role first`;
     throw new EvenkeelError('last_administrator', `last_administrator: ${text}`);
   }
 
@@ -184,9 +190,30 @@ export class AccessAdmin {
     throw new EvenkeelError('member_exists', `member_exists: ${text}`);
   }
 
-  #assertNotConfigured(name: string): void {
-    if (!this.#deps.authority.administrators.includes(name)) return;
-    const text = `${name} would stay administrator: take it out of access.administrators on each server first`;
+  /**
+   * Returns the change with the defaults that all servers' releases understand. Throws if it needs a newer
+   * release than some server has.
+   */
+  #forClusterVersion(change: RightsUpdate): RightsUpdate {
+    const { authority, version } = this.#deps;
+    const isGrant = change.change === 'grant';
+    const isNewKind =
+      change.change === 'revokeName' ||
+      (isGrant && change.logging !== undefined) ||
+      ('role' in change && change.role === 'onboarder');
+    const tooOld = tooOldError(
+      version.refusal(RuleVersion.accessControls, 'this change of rights'),
+    );
+    if (isNewKind && tooOld !== null) throw tooOld;
+    if (isGrant && tooOld === null && hasScope(change.role) && /^(token|group)\b/.test(change.name))
+      return { ...change, isLoggedIfNew: true };
+    if (change.change !== 'revoke' || change.role !== 'administrator') return change;
+    const isConfigured = authority.configuredAdministrators.includes(change.name);
+    // The registry can override only what it knows, and servers report only while rights are in force.
+    if (tooOld === null && (!isConfigured || administratorsIn(authority.state).has(change.name)))
+      return { ...change, overridesConfiguration: true };
+    if (!isConfigured) return change;
+    const text = `${change.name} would stay administrator: take it out of access.administrators on each server first`;
     throw new EvenkeelError('configured_administrator', `configured_administrator: ${text}`);
   }
 

@@ -2,6 +2,7 @@ import { type Grant, unlimitedGrant } from '../../core/access/grant.ts';
 import { NO_RIGHTS, type Rights, rightsOf } from '../../core/access/rights.ts';
 import type { EvenkeelError } from '../../core/error.ts';
 import type { AccessState } from '../../core/registry/access-state.ts';
+import { isConfiguredNameValid } from '../../core/registry/administrators.ts';
 import type { RegistryUnit } from '../../core/registry/unit.ts';
 import type { Topology } from '../../core/topology.ts';
 import { refusal } from './refusals.ts';
@@ -16,11 +17,13 @@ type Registry = Pick<
  * and the administrators in the server's configuration.
  */
 export class Authority {
+  /** The administrators that this server's configuration names, including those that no longer count. */
   readonly administrators: readonly string[];
   readonly #registry: Registry;
   #isKnown: boolean;
-  #grants: readonly Grant[] | null = null;
-  #reserved: AccessState['reserved'];
+  /** The state from which the caches below were built. */
+  #cachedState: AccessState | null = null;
+  #revokedNames = new Set<string>();
   #byName = new Map<string, Rights>();
   /**
    * Cache of rights, keyed by a token's own array of groups, so an entry is collected with its
@@ -70,20 +73,23 @@ export class Authority {
    * enforced yet.
    */
   rightsOf(name: string, groups: readonly string[] = []): Rights {
-    const { grants, reserved } = this.state;
-    if (grants !== this.#grants || reserved !== this.#reserved) {
-      [this.#grants, this.#reserved] = [grants, reserved];
-      const ledgers = new Set(reserved);
-      const byName = Map.groupBy([...grants, ...this.#configuredGrants()], (one) => one.name);
-      this.#byName = new Map([...byName].map(([holder, own]) => [holder, rightsOf(own, ledgers)]));
-      this.#byGroups = new WeakMap();
-    }
+    this.#refresh();
     if (groups.length === 0) return this.#byName.get(name) ?? NO_RIGHTS;
     if (!this.#byGroups.has(groups)) {
       const all = [name, ...groups].flatMap((one) => this.#byName.get(one)?.grants ?? []);
-      this.#byGroups.set(groups, rightsOf(all, new Set(reserved)));
+      this.#byGroups.set(groups, rightsOf(all, new Set(this.state.reserved)));
     }
     return this.#byGroups.get(groups)!;
+  }
+
+  isRevoked(name: string): boolean {
+    this.#refresh();
+    return this.#revokedNames.has(name);
+  }
+
+  /** The administrators that this server's configuration names, and that still count. */
+  get configuredAdministrators(): string[] {
+    return this.administrators.filter((name) => isConfiguredNameValid(this.state, name));
   }
 
   /**
@@ -93,9 +99,20 @@ export class Authority {
     return this.state.grants.filter(({ role }) => role === 'administrator').map(({ name }) => name);
   }
 
+  #refresh(): void {
+    const { state } = this;
+    if (state === this.#cachedState) return;
+    this.#cachedState = state;
+    const reserved = new Set(state.reserved);
+    const byName = Map.groupBy([...state.grants, ...this.#configuredGrants()], (one) => one.name);
+    this.#byName = new Map([...byName].map(([holder, own]) => [holder, rightsOf(own, reserved)]));
+    this.#byGroups = new WeakMap();
+    this.#revokedNames = new Set(state.revokedNames);
+  }
+
   #configuredGrants(): Grant[] {
     const granted = this.grantedAdministrators;
-    return this.administrators
+    return this.configuredAdministrators
       .filter((name) => !granted.includes(name))
       .map((name) => unlimitedGrant(name, 'administrator'));
   }

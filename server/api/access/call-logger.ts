@@ -9,14 +9,14 @@ import type { Caller } from './caller.ts';
 import { ADMINISTRATIVE_ROLES, STAFF_ROLES } from './rules.ts';
 
 export interface CallLoggerDeps {
-  readonly accessLog: Pick<AccessLog, 'countRefusal' | 'refusalOf' | 'write'>;
+  readonly accessLog: Pick<AccessLog, 'countRefusal' | 'refusalOf' | 'write' | 'writeActivity'>;
   readonly authority: Authority;
   readonly hasTls: boolean;
 }
 
 /**
  * Writes one call's lines to the access log: refusals, and the start and outcome of administrative
- * calls. Of the bookings, only account blocks (freezes) and loan decisions are logged.
+ * calls, account blocks (freezes), orders to the bank, and a logged grant's transfers and reads.
  */
 export class CallLogger {
   readonly #deps: CallLoggerDeps;
@@ -82,6 +82,21 @@ export class CallLogger {
     const written = this.#deps.accessLog.write(this.#record(outcome, detail), isOwed);
     if (isInForce) await written;
     else written.catch(() => {});
+  }
+
+  /**
+   * Writes one line about a payment or a read, and waits for the disk if rights are enforced. Rejects with
+   * `access_log_failed` only if the caller's grant requires the log, and the line announces the action.
+   */
+  async writeActivity(detail: string, outcome: string): Promise<void> {
+    if (!this.#isEnabled) return;
+    const { isInForce } = this.#deps.authority.state;
+    const isRequired = this.#caller.lastRights.logging === 'required';
+    // Other callers go on without their `begun` line, so their outcomes must stay within the quota too.
+    const isOwed = isRequired && outcome !== 'begun' && outcome !== 'read';
+    const written = this.#deps.accessLog.writeActivity(this.#record(outcome, detail), isOwed);
+    const attempted = written.catch(() => {});
+    if (isInForce) await (isRequired ? written : attempted);
   }
 
   /**

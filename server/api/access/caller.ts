@@ -1,5 +1,11 @@
 import { isBasicName, LOCAL, type Role } from '../../core/access/grant.ts';
-import { ALL_RIGHTS, mayBeBarred, NO_RIGHTS, type Rights } from '../../core/access/rights.ts';
+import {
+  ALL_RIGHTS,
+  isLogged,
+  mayBeBarred,
+  NO_RIGHTS,
+  type Rights,
+} from '../../core/access/rights.ts';
 import type { IsInScope } from '../../core/access/scope.ts';
 import type { EvenkeelError } from '../../core/error.ts';
 import type { LedgerGateway } from '../../core/gateway/api.ts';
@@ -46,6 +52,11 @@ export class Caller {
    * rights are enforced and the line can't be written.
    */
   writeLine: (detail: string, outcome: string) => Promise<void> = () => Promise.resolve();
+  /**
+   * Writes an access-log line about a payment or a read. If the line can't be written, it is only counted,
+   * unless the caller's grant requires the log. It then rejects with `access_log_failed`.
+   */
+  writeActivity: (detail: string, outcome: string) => Promise<void> = () => Promise.resolve();
   /** When the handler began work on the request, by `performance.now()`. Null until then. */
   begunMs: number | null = null;
   /**
@@ -91,6 +102,16 @@ export class Caller {
     if (!this.rule.who.includes('server')) return false;
     if (this.conn.isEncrypted) return this.conn.proof().kind === 'server';
     return this.#deps.peersMaySpeakPlaintext;
+  }
+
+  /** Whether the access log records the accounts that this call reads. */
+  get logsReads(): boolean {
+    return isLogged(this.#rights);
+  }
+
+  /** Whether the access log records every transfer of this call. */
+  get logsTransfers(): boolean {
+    return isLogged(this.#rights);
   }
 
   /** The rights found by the last `authorize`, without rechecking them. */
@@ -184,6 +205,10 @@ export class Caller {
     }
     if (this.#token !== null && Date.now() >= this.#token.untilMs) return tokenExpired();
     const { authority } = this.#deps;
+    // A token's name hides the certificate's, which must not be a revoked one either.
+    const revoked = [this.#name, nameOf(this.conn)].find((name) => authority.isRevoked(name));
+    if (revoked !== undefined)
+      return refusal('permission_denied', `the name ${revoked} is revoked: ask an administrator`);
     const { state, isKnown } = authority;
     const givesAllRights = isKnown && !state.isInForce;
     // A company-wide CA for workloads or staff also signs for many who have no business with this

@@ -91,7 +91,7 @@ it('logs a member by name, and backs up in a format that older jobs refuse', asy
   backup.send({});
   backup.call.end();
   await backup.ended;
-  expect(Buffer.concat(bytes).toString()).toMatch(/"format": ?5.*group:audit/s);
+  expect(Buffer.concat(bytes).toString()).toMatch(/"format": ?6.*group:audit/s);
   const folder = cluster.path('data-1/access-log/calls');
   const log = readdirSync(folder).map((name) => readFileSync(`${folder}/${name}`, 'utf8'));
   expect(log.join('')).toMatch(/token:aud.*Audit\/Backup.*begun/);

@@ -1,5 +1,4 @@
-// Describes a lender's decisions for the access log. Draws, repayments and fees are payments, so
-// they are not logged. No line contains an amount or a transfer note: its id leads to them in the
+// Describes the orders to the service Bank, and a lender's decisions, for the access log. No line contains an amount or a transfer note: its id leads to them in the
 // books.
 
 import { type DescMethod, fromBinary, toJson } from '@bufbuild/protobuf';
@@ -60,7 +59,18 @@ const LOGGED_FIELDS = new Map<DescMethod, readonly string[]>([
     ['ledger', 'customer', 'deposit', 'product', 'until', 'rate', 'variable', 'renew'],
   ],
   [Bank.method.closeDeposit, ['ledger', 'customer', 'deposit']],
+  [Bank.method.draw, ORDER_FIELDS],
+  [Bank.method.repay, [...ORDER_FIELDS, 'payIn']],
+  [Bank.method.chargeFee, ORDER_FIELDS],
+  [Bank.method.recoverOverdraft, ['ledger', 'customer', 'id']],
 ]);
+/** The orders that are everyday payments, and no decisions. A full access log doesn't stop them. */
+export const PAYMENT_ORDERS: readonly DescMethod[] = [
+  Bank.method.draw,
+  Bank.method.repay,
+  Bank.method.chargeFee,
+  Bank.method.recoverOverdraft,
+];
 /**
  * The only free-form values that are logged. The request is not validated yet, and other text might
  * be personal data.

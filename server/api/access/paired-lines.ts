@@ -1,10 +1,10 @@
-import type { Caller } from './caller.ts';
-
 /**
  * Number of access-log lines that are written together and share a sync. The log queues at most
  * WRITES_WAITING_MAX per caller.
  */
 const LINES_TOGETHER = 128;
+
+type WriteLine = (detail: string, outcome: string) => Promise<void>;
 
 /**
  * Logs the sensitive actions of one call, such as account freezes or loan write-offs, in the access
@@ -13,7 +13,7 @@ const LINES_TOGETHER = 128;
 export class PairedLines {
   /** Resolves once all `begun` lines are written, or rejects with `access_log_failed`. */
   readonly begun: Promise<void>;
-  readonly #caller: Caller;
+  readonly #write: WriteLine;
   readonly #details: readonly string[];
   /**
    * Indexes of the actions whose start was logged. Only these get a line with their outcome, so
@@ -21,11 +21,11 @@ export class PairedLines {
    */
   readonly #written: number[] = [];
 
-  constructor(caller: Caller, details: readonly string[]) {
-    this.#caller = caller;
+  constructor(write: WriteLine, details: readonly string[]) {
+    this.#write = write;
     this.#details = details;
     this.begun = inGroups([...details.keys()], async (i) => {
-      await caller.writeLine(details[i]!, 'begun');
+      await write(details[i]!, 'begun');
       this.#written.push(i);
     });
   }
@@ -36,22 +36,22 @@ export class PairedLines {
    */
   async end(outcomeOf: (index: number) => string): Promise<void> {
     await this.begun.catch(() => {});
-    await inGroups(this.#written, (i) =>
-      this.#caller.writeLine(this.#details[i]!, outcomeOf(i)),
-    ).catch(() => {});
+    await inGroups(this.#written, (i) => this.#write(this.#details[i]!, outcomeOf(i))).catch(
+      () => {},
+    );
   }
 }
 
 /**
- * Calls `write` for each index, LINES_TOGETHER at a time. After a failure it waits for the rest of
+ * Calls `write` for each item, LINES_TOGETHER at a time. After a failure it waits for the rest of
  * the group before rejecting, because the log may accept only some of it.
  */
-async function inGroups(
-  indexes: readonly number[],
-  write: (index: number) => Promise<void>,
+export async function inGroups<Item>(
+  items: readonly Item[],
+  write: (item: Item) => Promise<void>,
 ): Promise<void> {
-  for (let from = 0; from < indexes.length; from += LINES_TOGETHER) {
-    const lines = indexes.slice(from, from + LINES_TOGETHER).map(write);
+  for (let from = 0; from < items.length; from += LINES_TOGETHER) {
+    const lines = items.slice(from, from + LINES_TOGETHER).map((item) => write(item));
     await Promise.allSettled(lines);
     await Promise.all(lines);
   }

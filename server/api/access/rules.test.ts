@@ -27,6 +27,9 @@ const TABLE = `
   Ledger/EraseNotes            .      .     .      .      .        .       .             .      .      x
   Bank/OpenAccount             .      .     .      x      .        .       .             .      x      .
   Bank/SetOverdraft            .      .     .      x      .        .       .             .      x      .
+  Bank/WriteOffOverdraft       .      .     .      x      .        .       .             .      x      .
+  Bank/RecoverOverdraft        .      .     .      x      .        .       .             .      x      .
+  Bank/CreditAsOf              .      .     .      x      .        .       .             .      x      .
   Bank/CloseAccount            .      .     .      x      .        .       .             .      x      .
   Bank/OpenDeposit             .      .     .      x      .        .       .             .      x      .
   Bank/CloseDeposit            .      .     .      x      .        .       .             .      x      .
@@ -105,6 +108,7 @@ const TABLE = `
   Access/ListGrants            .      .     .      .      x        x       x             .      .      x
   Access/GrantRole             .      .     .      .      .        .       x             .      .      .
   Access/RevokeRole            .      .     .      .      .        .       x             .      .      .
+  Access/RevokeName            .      .     .      .      .        .       x             .      .      .
   Access/ReserveLedger         .      .     .      .      .        .       x             .      .      .
   Access/EnableRights          .      .     .      .      .        .       x             .      .      .
   Access/Approve               .      .     .      .      x        .       x             .      .      x
@@ -155,8 +159,10 @@ describe.each(['cert:cards', 'token:cards', 'local'])('%s', (name) => {
     const tried = await tryAll(await cluster.as(name));
     await cluster.revoke(name, role);
     const denied = scope === 'some codes' && { 'Bank/PreviewSchedule': 'PERMISSION_DENIED' };
-    // That role only widens what a writer may send.
-    expect(tried).toEqual({ ...column(role === 'overdrawer' ? 'named' : role), ...denied });
+    // An overdrawer only widens what a writer may send, and an onboarder has a single call.
+    const allowed = column(role === 'overdrawer' || role === 'onboarder' ? 'named' : role);
+    const own = role === 'onboarder' && { 'Bank/OpenAccount': 'let in' };
+    expect(tried).toEqual({ ...allowed, ...own, ...denied });
   });
 });
 

@@ -55,7 +55,7 @@ const RULES: ReadonlyMap<string, CallRule> = new Map([
   // A reader or writer must have all codes of the ledger, and a writer must be its reader too.
   // In a reserved ledger only a lender may make the calls that book.
   ...rulesOf(Bank, {
-    openAccount: ['lender', 'writer'],
+    openAccount: ['lender', 'onboarder', 'writer'],
     setOverdraft: ['lender', 'writer'],
     writeOffOverdraft: ['lender', 'writer'],
     creditAsOf: ['lender', 'writer'],
@@ -145,6 +145,7 @@ const RULES: ReadonlyMap<string, CallRule> = new Map([
     listGrants: ['operator', 'auditor', 'administrator', 'compliance'],
     grantRole: ['administrator'],
     revokeRole: ['administrator'],
+    revokeName: ['administrator'],
     reserveLedger: ['administrator'],
     enableRights: ['administrator'],
     approve: ['operator', 'administrator', 'compliance'],
@@ -185,6 +186,9 @@ export const CHECKPOINTS_RULE: CallRule = {
   who: ['auditor'],
   logged: Audit.method.getCheckpoint.input,
 };
+
+/** The access rule for the console's search for a transfer's author. It mirrors AccessLog/ReadAccessLog. */
+export const AUTHOR_RULE: CallRule = { call: 'Console/GetAuthor', who: ['auditor'] };
 
 /**
  * Returns the access rule for a gRPC method path. A method without a rule is denied to everybody.

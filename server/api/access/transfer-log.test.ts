@@ -14,7 +14,7 @@ import type { Authority } from './authority.ts';
 import { CallLogger } from './call-logger.ts';
 import type { Caller } from './caller.ts';
 import { ruleOf } from './rules.ts';
-import { withDecisionsLogged } from './transfer-log.ts';
+import { withTransfersLogged } from './transfer-log.ts';
 
 const authority = {
   state: { isInForce: true },
@@ -56,7 +56,7 @@ it('books nothing and writes no outcome for a caller over its quota of the log',
   };
   const caller = { lastRights: ALL_RIGHTS, writeLine } as unknown as Caller;
   const error = await new Promise((done) =>
-    withDecisionsLogged(caller, records, 1, done, () => expect.unreachable()),
+    withTransfersLogged(caller, records, 1, done, () => expect.unreachable()),
   );
   await new Promise(setImmediate);
   expect(error).toMatchObject({ code: 'access_log_failed' });
@@ -76,7 +76,7 @@ it.each(['cancelled', 'unavailable'] as const)(
       begun.resolve(finish);
       return { cancel() {} };
     };
-    const handle = withDecisionsLogged(
+    const handle = withTransfersLogged(
       caller,
       records,
       2,
@@ -122,7 +122,7 @@ it('logs every outcome, also of more decisions than may wait for the disk', asyn
       begun.resolve(finish);
       return { cancel() {} };
     };
-    withDecisionsLogged(caller, records, count, () => {}, create);
+    withTransfersLogged(caller, records, count, () => {}, create);
     finishes.push(await begun.promise);
   }
   const results = new Uint32Array(count * RESULT_WORDS);
@@ -146,7 +146,7 @@ it('logs the outcome of each decision that was begun, also if the log refused th
   };
   const calls = Array.from(
     { length: Math.ceil(WRITES_WAITING_MAX / count) },
-    () => new Promise((done) => withDecisionsLogged(caller, records, count, done, create)),
+    () => new Promise((done) => withTransfersLogged(caller, records, count, done, create)),
   );
   expect((await Promise.all(calls)).at(-1)).toMatchObject({ code: 'access_log_failed' });
   await new Promise(setImmediate);

@@ -7,9 +7,10 @@ import { NO_WORDS } from '../../../ledger/words.ts';
 import { blockedSidesOf, sidesText } from '../../../proto/block.ts';
 import type { EvenkeelError } from '../../core/error.ts';
 import type { GatewayDone, RequestHandle } from '../../core/gateway/api.ts';
+import { listedDetails } from '../access-log/subjects.ts';
 import type { Caller } from './caller.ts';
 import { detailOfLoanTransfer } from './loan-log.ts';
-import { PairedLines } from './paired-lines.ts';
+import { inGroups, PairedLines } from './paired-lines.ts';
 
 const STATUS_NAMES = new Map<number, string>(
   Object.entries(TransferStatus).map(([name, status]) => [status, name]),
@@ -17,11 +18,12 @@ const STATUS_NAMES = new Map<number, string>(
 
 /**
  * Books a request's transfers through `create`, and records the sensitive ones in the access log:
- * account freezes, their lifting, and loan decisions such as write-offs. Each is logged before the
+ * account freezes, their lifting, and loan decisions such as write-offs. For a logged grant or an order
+ * to the bank it records the ids of all. Each is logged before the
  * request starts and again with its outcome, without its remittance information. If the request
  * fails or is cancelled midway, `partial` supplies the results so far.
  */
-export function withDecisionsLogged(
+export function withTransfersLogged(
   caller: Caller,
   records: Uint32Array,
   count: number,
@@ -40,16 +42,26 @@ export function withDecisionsLogged(
     events.push(i);
     details.push(detail);
   }
-  if (events.length === 0) return create(done);
+  const { logsTransfers } = caller;
+  if (events.length === 0 && !logsTransfers) return create(done);
 
-  const lines = new PairedLines(caller, details);
+  const lines = new PairedLines(caller.writeLine, details);
+  const ids = Array.from({ length: logsTransfers ? count : 0 }, (_, i) =>
+    toBigInt(records, i * RECORD_WORDS + TransferWord.id),
+  );
+  const logIds = (some: readonly bigint[], outcome: string) =>
+    inGroups(listedDetails('transfers', some), (detail) => caller.writeActivity(detail, outcome));
+  const begun = lines.begun.then(() => logIds(ids, 'begun'));
   let hasEnded = false;
   const end = (results: Uint32Array, otherwise: string): void => {
     if (hasEnded) return;
     hasEnded = true;
     const statusOf = (i: number) => results[(i * results.length) / count + ResultWord.status]!;
-    const outcomes = events.map((i) => STATUS_NAMES.get(statusOf(i)) ?? otherwise);
+    const outcomeOf = (i: number) => STATUS_NAMES.get(statusOf(i)) ?? otherwise;
+    const outcomes = events.map(outcomeOf);
     void lines.end((i) => outcomes[i]!);
+    for (const [outcome, some] of Map.groupBy(ids, (_, i) => outcomeOf(i)))
+      begun.then(() => logIds(some, outcome)).catch(() => {});
   };
   const finish: GatewayDone = (error, results) => {
     if (hasEnded) return;
@@ -58,7 +70,7 @@ export function withDecisionsLogged(
     done(error, results);
   };
   let handle: RequestHandle | null = null;
-  lines.begun.then(
+  begun.then(
     () => {
       if (!hasEnded) handle = create(finish);
     },

@@ -9,15 +9,18 @@ import { invalid } from '../../core/codec/reader.ts';
 import { pathOf } from '../../system/net/server-calls.ts';
 import type { Caller } from '../access/caller.ts';
 import {
+  AUTHOR_RULE,
   type CallRule,
   CHECKPOINTS_RULE,
   HISTORY_RULE,
   METRICS_POLL_RULE,
   ruleOf,
 } from '../access/rules.ts';
+import type { AccessLog } from '../access-log/access-log.ts';
 import { callerOf } from '../services/authorizer.ts';
 import type { ServicesHandle } from '../services/register.ts';
 import { type OnDefect, toReportedStatus } from '../services/unary.ts';
+import { authorLines } from './author.ts';
 import { CHECKPOINTS_CACHE_MS, METRICS_CACHE_MS } from './limits.ts';
 import type { HistoryRecorder } from './recorder.ts';
 
@@ -59,6 +62,7 @@ export interface ConsoleCall {
 export interface ConsoleCallDeps {
   readonly services: Pick<ServicesHandle, 'handlerOf'>;
   readonly audit: Audit | null;
+  readonly accessLog: AccessLog;
   readonly figures: () => ServerMetrics;
   readonly recorder: HistoryRecorder;
   readonly onDefect: OnDefect;
@@ -100,6 +104,9 @@ export function consoleCalls(deps: ConsoleCallDeps): ReadonlyMap<string, Console
     ),
     polled(HISTORY_RULE, async (_, request) => deps.recorder.toJson(timeOf(request))),
     polled(CHECKPOINTS_RULE, checkpoints),
+    polled(AUTHOR_RULE, async (caller, request) =>
+      JSON.stringify(await authorLines(deps.accessLog, caller, request)),
+    ),
   ];
   return new Map(all.map((call) => [call.rule.call, call]));
 }

@@ -198,6 +198,25 @@ it("counts a browser's connections against a grant's limit, with those of gRPC",
   );
 });
 
+it('tells only an auditor who booked a transfer', async () => {
+  await cluster.grant('token:clerk', 'writer');
+  await cluster.grant('cert:examiner', 'auditor');
+  const clerk = await cluster.as('token:clerk');
+  await clerk.call(Ledger.method.createAccounts, {
+    accounts: [{ id: u128(90), ledger: 978, code: 1 }],
+  });
+  const accounts = { debitAccountId: u128(1), creditAccountId: u128(90) };
+  const transfers = [{ id: u128(777), ...accounts, amount: u128(1), ledger: 978, code: 1 }];
+  await clerk.call(Ledger.method.createTransfers, { transfers });
+  const authorFor = async (name: string, id: number) =>
+    (await call('Console/GetAuthor', holding(name), Buffer.from(`${id} ${Date.now()}`))).text;
+  await expect
+    .poll(() => authorFor('examiner', 777), { timeout: 30_000 })
+    .toContain('{"who":"token:clerk","call":"Ledger/CreateTransfers","outcome":"created"}');
+  expect(await authorFor('examiner', 77)).toBe('200 []');
+  expect(await authorFor('all', 777)).toMatch(/^403/);
+});
+
 it("logs an auditor's reads and refusals, but a poll only once a connection", async () => {
   await cluster.grant('cert:ida', 'auditor');
   const own = { ...holding('ida'), agent: oneConnection() };

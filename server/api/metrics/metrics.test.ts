@@ -2,6 +2,7 @@ import { readFileSync } from 'node:fs';
 import { create } from '@bufbuild/protobuf';
 import { expect, it } from 'vitest';
 import {
+  AccessStatusSchema,
   ArbiterStatusSchema,
   ForecastSchema,
   PromotionSchema,
@@ -39,6 +40,7 @@ const FIGURES: MetricSources = {
     forecast: create(ForecastSchema, { diskDays: 2, memoryDays: -1 }),
     promotion: create(PromotionSchema, { farServerIds: [2], state: 'promotable', lossMs: 24n }),
     arbiter: create(ArbiterStatusSchema, { state: 'alone', problem: 'timed out' }),
+    access: create(AccessStatusSchema, { securitySettings: [{ name: 'tls.caFile', digest: 7 }] }),
     tls: create(TlsSchema, {
       expiresAtMs: 1_800_000_000_000n,
       chain: [{ fromMs: 1_799_996_400_000, untilMs: 1_800_000_000_000 }],
@@ -127,6 +129,7 @@ it('a scrape reports the server itself', async () => {
     'evenkeel_audit_stopped{log="2"} 1',
     'evenkeel_access_log_failing 1',
     'evenkeel_access_log_used_ratio 0.25',
+    'evenkeel_security_setting_digest{setting="tls.caFile"} 7',
     'evenkeel_tls_certificate_expiry_timestamp_seconds 1800000000',
     'evenkeel_tls_certificate_warning_timestamp_seconds 1799999100',
     'evenkeel_tls_certificate_critical_timestamp_seconds 1799999775',

@@ -278,6 +278,13 @@ export const METRICS = {
     help: "Used share of the access log's space for calls, or of one caller's part of it if that is fuller. At 1, further such calls are refused.",
     samples: ({ accessLog }) => [[accessLog.usedRatio]],
   },
+  evenkeel_security_setting_digest: {
+    type: 'gauge',
+    help: 'A hash of a security setting. It should be the same on all servers.',
+    label: 'setting',
+    samples: ({ topology: { access } }) =>
+      (access?.securitySettings ?? []).map(({ name, digest }) => [digest, name]),
+  },
   evenkeel_tls_certificate_expiry_timestamp_seconds: {
     type: 'gauge',
     help: "Earliest expiry in the chain of this server's certificate. Only with TLS.",

@@ -439,6 +439,33 @@ const SCENES: Readonly<Record<string, readonly Scene[]>> = {
     },
     { what: 'a sound log', series: { [`evenkeel_access_log_failing{${a}}`]: '0' }, sounds: [] },
   ],
+  EvenkeelSecuritySettingsDiffer: [
+    {
+      what: 'another administrator on one server',
+      interval: '20s',
+      at: '35m',
+      series: {
+        [`evenkeel_security_setting_digest{${a},setting="access.administrators"}`]: '7',
+        [`evenkeel_security_setting_digest{${b},setting="access.administrators"}`]: '8',
+        [`evenkeel_security_setting_digest{${a},setting="tls.caFile"}`]: '9',
+        [`evenkeel_security_setting_digest{${b},setting="tls.caFile"}`]: '9',
+      },
+      sounds: [
+        [
+          { ...JOB, ...TICKET, setting: 'access.administrators' },
+          "The servers differ in access.administrators: 'evenkeel status' names them",
+        ],
+      ],
+    },
+    {
+      what: 'the same settings',
+      series: {
+        [`evenkeel_security_setting_digest{${a},setting="tls.caFile"}`]: '9',
+        [`evenkeel_security_setting_digest{${b},setting="tls.caFile"}`]: '9',
+      },
+      sounds: [],
+    },
+  ],
   EvenkeelAccessLogFillsUp: [
     {
       what: 'little room',

@@ -3,8 +3,9 @@ import {
   Access,
   type AccessRole,
   type ApprovedChangeSchema,
+  type GrantLogging,
 } from '../../../proto/evenkeel/v1/access_pb.ts';
-import { type Grant, ROLES, type Role } from '../../core/access/grant.ts';
+import { type Grant, LOGGINGS, ROLES, type Role } from '../../core/access/grant.ts';
 import { invalid } from '../../core/codec/reader.ts';
 import { NAME_CHARS_MAX } from '../../core/limits.ts';
 import { targetOf } from '../../core/placement/planner.ts';
@@ -15,6 +16,7 @@ import {
   layoutRequestId,
   type RightsUpdate,
 } from '../../core/registry/access-change.ts';
+import { isConfiguredNameValid } from '../../core/registry/administrators.ts';
 import type { Topology } from '../../core/topology.ts';
 import type { Caller } from '../access/caller.ts';
 import { checkHorizon } from './archive.ts';
@@ -49,6 +51,7 @@ export function accessHandlers(deps: ServiceDeps & ReadAllDeps) {
     ListGrants: handle(method.listGrants, async () => {
       await authority.catchUp();
       const { isInForce, fourEyes, isStrict, grants, approvals } = authority.state;
+      const { administratorsByServer: configured = [], revokedNames = [] } = authority.state;
       const nowMs = Number(deps.topology().timeMs);
       const waiting = approvals.filter(({ isDone, untilMs }) => !isDone && untilMs > nowMs);
       return {
@@ -56,7 +59,13 @@ export function accessHandlers(deps: ServiceDeps & ReadAllDeps) {
         fourEyes,
         fourEyesStrict: fourEyes && isStrict,
         grants: grants.map(grantMessage),
-        configuredAdministrators: [...authority.administrators],
+        configuredAdministrators: authority.configuredAdministrators,
+        serverAdministrators: configured.map(({ server, names }) => ({
+          serverId: server,
+          names: names.filter((name) => isConfiguredNameValid(authority.state, name)),
+          ignoredNames: names.filter((name) => !isConfiguredNameValid(authority.state, name)),
+        })),
+        revokedNames: [...revokedNames],
         waiting: waiting.map(({ number, asked: operation, askedBy, untilMs }) => ({
           number,
           text: describeRequest(operation),
@@ -69,12 +78,27 @@ export function accessHandlers(deps: ServiceDeps & ReadAllDeps) {
       const { name, ledgers, transfersPerSecond, connections } = request;
       const role = roleOf(request);
       const codes = request.codes.map(({ first, last }) => ({ first, last }));
-      return { change: 'grant', name, role, ledgers, codes, transfersPerSecond, connections };
+      const logging = LOGGINGS[request.logging - 1];
+      return {
+        change: 'grant',
+        name,
+        role,
+        ledgers,
+        codes,
+        transfersPerSecond,
+        connections,
+        logging,
+      };
     }),
     RevokeRole: changeRights(method.revokeRole, (request) => {
       const { name, ledgers } = request;
       return { change: 'revoke', name, role: roleOf(request), ledgers };
     }),
+    RevokeName: changeRights(method.revokeName, ({ name, undo }) => ({
+      change: 'revokeName',
+      name,
+      undo,
+    })),
     ReserveLedger: changeRights(method.reserveLedger, ({ ledger, undo }) => ({
       change: 'reserve',
       ledgers: [ledger],
@@ -163,6 +187,7 @@ export function roleMessage(role: Role): AccessRole {
   return (ROLES.indexOf(role) + 1) as AccessRole;
 }
 
-function grantMessage({ role, codes, ...grant }: Grant) {
-  return { ...grant, role: roleMessage(role), codes: [...codes] };
+function grantMessage({ role, codes, logging, ...grant }: Grant) {
+  const setting = (logging === undefined ? 0 : LOGGINGS.indexOf(logging) + 1) as GrantLogging;
+  return { ...grant, role: roleMessage(role), codes: [...codes], logging: setting };
 }

@@ -1,3 +1,5 @@
+import { fromBinary } from '@bufbuild/protobuf';
+import { OpenAccountRequestSchema } from '../../../proto/evenkeel/v1/bank_pb.ts';
 import { ALL_LEDGERS, type Role, unlimitedGrant } from '../../core/access/grant.ts';
 import {
   ALL_RIGHTS,
@@ -16,6 +18,9 @@ import type { CallRule } from '../access/rules.ts';
  * operator.
  */
 export const OPENING = 'Bank/OpenInstitution';
+
+/** Roles that allow a method of the service Bank without `reader` and `writer`, if its rule names them. */
+const SUFFICIENT_ROLES: readonly Role[] = ['lender', 'onboarder', 'compliance'];
 
 /**
  * The identity under which the bank library calls the ledger on behalf of one caller, during one
@@ -39,6 +44,7 @@ export class BankAgent extends Caller {
     this.ledgers =
       ledger === null ? [...granted].filter((one) => mayUse(own, one, principal.rule)) : [ledger];
     this.#principal = principal;
+    this.writeActivity = principal.writeActivity;
     // Without a usable ledger, lists and searches are merely empty, but a preview would do all its
     // work.
     if (this.ledgers.length === 0 && this.rule.call === 'Bank/PreviewSchedule')
@@ -60,6 +66,20 @@ export class BankAgent extends Caller {
 
   override get groups(): readonly string[] {
     return this.#principal.groups;
+  }
+
+  /** The bank reads many accounts to answer one call, so the log records what the caller gets instead. */
+  override get logsReads(): boolean {
+    return false;
+  }
+
+  /**
+   * An order's transfers are logged, so that each has an author. The day's work and imports book too many,
+   * and their own lines say who ran them, and for whom.
+   */
+  override get logsTransfers(): boolean {
+    const isBulk = this.rule.call === 'Bank/WorkDays' || this.rule.call.startsWith('Bank/Import');
+    return !isBulk && this.#principal.lastRights.logging !== 'off';
   }
 
   override rights(): Rights {
@@ -121,7 +141,7 @@ export function isWrite({ who }: CallRule): boolean {
 function mayUse(rights: Rights, ledger: number, rule: CallRule): boolean {
   const holds = (role: Role) => holdsWhole(rights, role, ledger);
   if (rule.call === OPENING && !rights.roles.has('operator')) return false;
-  if (holds('lender') || (rule.who.includes('compliance') && holds('compliance'))) return true;
+  if (SUFFICIENT_ROLES.some((role) => rule.who.includes(role) && holds(role))) return true;
   return holds('reader') && (!isWrite(rule) || (holds('writer') && !isBarred(rights, ledger)));
 }
 
@@ -132,5 +152,14 @@ function mayUse(rights: Rights, ledger: number, rule: CallRule): boolean {
 export function assertMayOpen(caller: Caller): void {
   if (caller.rights().roles.has('operator')) return;
   const text = `${caller.name} may not call ${OPENING}: ask an administrator for the role operator`;
+  throw refusal('permission_denied', text);
+}
+
+/** Throws if a request of OpenAccount reopens a closed account, which the role `onboarder` does not allow. */
+export function assertMayReopen(caller: Caller, request: Buffer): void {
+  const { ledger, reopen } = fromBinary(OpenAccountRequestSchema, request);
+  const who = caller.rule.who.filter((role) => role !== 'onboarder');
+  if (!reopen || mayUse(caller.rights(), ledger, { ...caller.rule, who })) return;
+  const text = `${caller.name} may not reopen an account: ask an administrator for the role lender`;
   throw refusal('permission_denied', text);
 }

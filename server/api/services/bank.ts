@@ -17,14 +17,21 @@ import { overloaded } from '../../core/gateway/admission.ts';
 import { FairSlots } from '../../system/net/fair-slots.ts';
 import type { GrpcCalls } from '../../system/net/server-calls.ts';
 import type { Caller, CallerDeps } from '../access/caller.ts';
-import { detailsOfBankCall } from '../access/loan-log.ts';
+import { detailsOfBankCall, PAYMENT_ORDERS } from '../access/loan-log.ts';
 import { PairedLines } from '../access/paired-lines.ts';
 import type { RateLimits } from '../access/rate-limit.ts';
 import type { BankJob, BankResult, LedgerAnswer, LedgerCall } from '../bank/messages.ts';
 import type { JobThread } from '../jobs/thread.ts';
 import { requesterOf } from './admission-queues.ts';
 import { callerOf, headersFor } from './authorizer.ts';
-import { assertMayOpen, BankAgent, isWrite, OPENING, RelayedAgent } from './bank-agent.ts';
+import {
+  assertMayOpen,
+  assertMayReopen,
+  BankAgent,
+  isWrite,
+  OPENING,
+  RelayedAgent,
+} from './bank-agent.ts';
 import { firstResponse } from './first-response.ts';
 import {
   BANK_CALLS_MAX,
@@ -100,7 +107,7 @@ export function bankHandlers(deps: BankDeps): Record<string, Handler> {
     slots.take(name, call);
     try {
       const run = () => runJob(deps, method, call, agent, signal);
-      return await logged(caller, detailsOfBankCall(method, call.request), run, signal);
+      return await logged(linesOf(caller, method, call.request), run, signal);
     } finally {
       slots.release(name, call);
     }
@@ -112,17 +119,24 @@ export function bankHandlers(deps: BankDeps): Record<string, Handler> {
   return Object.fromEntries(handlers);
 }
 
+/** Begins the access-log lines of a call. It has none if it only reads. */
+function linesOf(caller: Caller, method: DescMethod, request: Buffer): PairedLines {
+  const details = detailsOfBankCall(method, request);
+  // The request is known to be well-formed only now.
+  if (method === Bank.method.openAccount) assertMayReopen(caller, request);
+  if (!PAYMENT_ORDERS.includes(method)) return new PairedLines(caller.writeLine, details);
+  return new PairedLines(caller.writeActivity, caller.rights().logging === 'off' ? [] : details);
+}
+
 /**
  * Runs a call between two sets of access-log lines: `begun` before it starts, and its outcome
  * afterwards.
  */
 async function logged(
-  caller: Caller,
-  details: readonly string[],
+  lines: PairedLines,
   run: () => Promise<Buffer | CallStatus>,
   signal: AbortSignal,
 ): Promise<Buffer | CallStatus> {
-  const lines = new PairedLines(caller, details);
   const end = (outcome: string) => lines.end(() => outcome.toLowerCase());
   const answer = await lines.begun.then(run).catch(async (error: unknown) => {
     await end(status[signal.aborted ? status.CANCELLED : toCallStatus(error).code]);

@@ -59,6 +59,7 @@ export class CallGuard {
     };
     caller.onRefused = this.#refuse;
     caller.writeLine = (detail, outcome) => record.writeLine(detail, outcome);
+    caller.writeActivity = (detail, outcome) => record.writeActivity(detail, outcome);
     caller.recordLatency = (part) => limits.latency.record(caller.rule.call, caller.name, part);
     caller.beforeRead = (bytes) => {
       caller.requestBytes = bytes;

@@ -42,6 +42,7 @@ import {
   REQUEST_BYTES_MAX,
   WINDOW_BYTES,
 } from './limits.ts';
+import { type Handler, readsBooks, withReadLogged } from './logged-reads.ts';
 import { fileDescriptors } from './reflection.ts';
 import { takeSubmitBodies } from './stream-input.ts';
 import { SubmitStream } from './submit.ts';
@@ -102,11 +103,13 @@ export function registerServices(server: Server, deps: ServiceDeps): ServicesHan
   const jobs = new JobThread(JOBS_WORKER, onDefect);
   const handlers = new Map<DescService, UntypedServiceImplementation>();
   const serve = (service: DescService, byName: UntypedServiceImplementation) => {
-    handlers.set(service, byName);
-    server.addService(definitionOf(service), byName);
+    const all = { ...byName };
+    for (const method of service.methods.filter(readsBooks))
+      all[method.name] = withReadLogged(method, byName[method.name] as Handler, onDefect);
+    handlers.set(service, all);
+    server.addService(definitionOf(service), all);
   };
-  const handlerOf = ({ parent, name }: DescMethod) =>
-    handlers.get(parent)![name] as handleUnaryCall<Buffer, Buffer>;
+  const handlerOf = ({ parent, name }: DescMethod) => handlers.get(parent)![name] as Handler;
 
   serve(Ledger, {
     ...unaryHandlers(queues, gateway, rateLimits, slab, onDefect),

@@ -124,6 +124,7 @@ function statusOf(error: EvenkeelError): CallStatus {
     case 'last_administrator':
     case 'configured_administrator':
     case 'granted_everywhere':
+    case 'name_revoked':
     case 'too_many_grants':
     case 'too_many_requests':
     case 'horizon_goes_back':

@@ -29,7 +29,7 @@ import { renewed } from '../../core/renewed.ts';
 import type { Caller } from '../access/caller.ts';
 import type { RateLimit, RateLimits } from '../access/rate-limit.ts';
 import { isAccessError } from '../access/refusals.ts';
-import { withDecisionsLogged } from '../access/transfer-log.ts';
+import { withTransfersLogged } from '../access/transfer-log.ts';
 import { type AdmissionQueue, requesterOf } from './admission-queues.ts';
 import { callerOf } from './authorizer.ts';
 import { type ChainLookups, withChainRetries } from './chain-retries.ts';
@@ -329,7 +329,7 @@ export class SubmitStream {
       const book = (then: GatewayDone) =>
         gateway.createTransfers(records, count, balances, then, progress, members.length);
       const create = (finish: GatewayDone) =>
-        withDecisionsLogged(this.#caller, records, count, finish, book, () => request.results);
+        withTransfersLogged(this.#caller, records, count, finish, book, () => request.results);
       request.handle = progress
         ? create(done)
         : withChainRetries(this.#deps.lookups, 'lookupTransfers', { records, count }, done, create);

@@ -40,7 +40,7 @@ import type { Slab } from '../../core/gateway/slab.ts';
 import { readStatements } from '../../core/gateway/statements.ts';
 import type { Caller } from '../access/caller.ts';
 import type { RateLimits } from '../access/rate-limit.ts';
-import { withDecisionsLogged } from '../access/transfer-log.ts';
+import { withTransfersLogged } from '../access/transfer-log.ts';
 import { type AdmissionQueue, type AdmissionQueues, requesterOf } from './admission-queues.ts';
 import { callerOf } from './authorizer.ts';
 import { type ChainLookups, withChainRetries } from './chain-retries.ts';
@@ -80,7 +80,7 @@ export function unaryHandlers(
       const answer = answerWith(reply, (words) => encodeTransferResults(words, balances));
       const own = caller.gateway();
       return withChainRetries(gateway, 'lookupTransfers', { records, count }, answer, (done) =>
-        withDecisionsLogged(caller, records, count, done, (asOf) =>
+        withTransfersLogged(caller, records, count, done, (asOf) =>
           own.createTransfers(records, count, balances, asOf),
         ),
       );

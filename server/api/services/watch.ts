@@ -8,6 +8,7 @@ import { addNotes, dropHiddenErasures } from '../../core/feed/noted-events.ts';
 import { scopedEvents } from '../../core/feed/scoped-events.ts';
 import type { Gateway, RequestHandle } from '../../core/gateway/api.ts';
 import { FairSlots } from '../../system/net/fair-slots.ts';
+import { ALL_ACCOUNTS } from '../access-log/subjects.ts';
 import { callerOf } from './authorizer.ts';
 import { WATCH_CAUGHT_UP_MS, WATCH_CURSOR_MS, WATCH_POLL_MS, WATCH_STREAMS_MAX } from './limits.ts';
 import { type OnDefect, toReportedStatus } from './unary.ts';
@@ -82,6 +83,16 @@ export class WatchStreams {
   }
 
   readonly open = (call: Call): void => {
+    const caller = callerOf(call);
+    if (!caller.logsReads) this.#open(call);
+    else
+      caller.writeActivity(ALL_ACCOUNTS, 'read').then(
+        () => call.cancelled || this.#open(call),
+        (error: unknown) => call.emit('error', toReportedStatus(error, this.#report)),
+      );
+  };
+
+  #open(call: Call): void {
     try {
       const { name } = callerOf(call);
       const request = decodeWatch(call.request);
@@ -99,7 +110,7 @@ export class WatchStreams {
     } catch (error) {
       call.emit('error', toReportedStatus(error, this.#report));
     }
-  };
+  }
 
   get count(): number {
     return this.#streams.size;

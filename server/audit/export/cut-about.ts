@@ -1,6 +1,6 @@
 import { z } from 'zod';
 import { BackupFormat } from '../../../ledger/backup/cut.ts';
-import { ROLES } from '../../core/access/grant.ts';
+import { LOGGINGS, ROLES } from '../../core/access/grant.ts';
 import type { ClusterHorizon } from '../../core/registry/horizon.ts';
 
 const count = z.int().min(0);
@@ -31,6 +31,7 @@ const grantSchema = z.strictObject({
   codes: list(z.strictObject({ first: count, last: count })),
   transfersPerSecond: count,
   connections: count,
+  logging: z.enum(LOGGINGS).optional(),
 });
 
 const digits = z.string().regex(/^\d{1,19}$/);
@@ -62,6 +63,7 @@ export const cutAboutSchema = z.strictObject({
     BackupFormat.horizon,
     BackupFormat.overdrawer,
     BackupFormat.reserved,
+    BackupFormat.accessControls,
   ]),
   cluster: z.string(),
   /**
@@ -97,6 +99,7 @@ export const cutAboutSchema = z.strictObject({
     fourEyes: z.boolean(),
     grants: list(grantSchema),
     reserved: list(count).optional(),
+    revokedNames: list(z.string()).optional(),
     horizon: horizonSchema.optional(),
   }),
 });

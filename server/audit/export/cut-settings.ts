@@ -1,6 +1,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import { z } from 'zod';
 import type { AccessState } from '../../core/registry/access-state.ts';
+import { isConfiguredNameValid } from '../../core/registry/administrators.ts';
 import { REPLICAS_BY_DEFAULT, type Topology } from '../../core/topology.ts';
 import { configFields, type ServerConfig } from '../../system/config/config.ts';
 
@@ -42,13 +43,19 @@ const LEFT_OUT: readonly string[] = [
 export function cutSettingsOf(
   config: ServerConfig,
   { zones, copies = REPLICAS_BY_DEFAULT, layout }: Topology,
-  { isInForce, approvals }: Pick<AccessState, 'isInForce' | 'approvals'>,
+  rights: AccessState,
   nowMs: number,
 ): CutSettings {
+  const { isInForce, approvals } = rights;
+  // A restore must not bring back an administrator who no longer counts.
+  const administrators = config.access.administrators.filter((name) =>
+    isConfiguredNameValid(rights, name),
+  );
+  const current = { ...config, access: { ...config.access, administrators } };
   const changed = configFields().flatMap(({ path, schema }): [string, unknown][] => {
     const value = path
       .split('.')
-      .reduce<unknown>((group, name) => (group as Record<string, unknown>)?.[name], config);
+      .reduce<unknown>((group, name) => (group as Record<string, unknown>)?.[name], current);
     const isDefault =
       value === undefined || isDeepStrictEqual(value, schema.safeParse(undefined).data);
     // Only tests and `evenkeel up` follow every clock jump, and a restore for production must not.

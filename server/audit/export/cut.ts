@@ -99,6 +99,8 @@ function formatOf(
   units: readonly { hasNotes: boolean }[],
   { registry }: CutTask,
 ): CutAbout['format'] {
+  const hasNewGrant = registry.grants.some(({ role, logging }) => role === 'onboarder' || logging);
+  if (registry.revokedNames !== undefined || hasNewGrant) return BackupFormat.accessControls;
   if (registry.reserved !== undefined) return BackupFormat.reserved;
   if (registry.grants.some(({ name }) => isGroup(name))) return BackupFormat.groups;
   if (registry.grants.some(({ role }) => role === 'overdrawer')) return BackupFormat.overdrawer;

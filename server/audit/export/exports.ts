@@ -117,13 +117,20 @@ export class AuditExports {
     assertEpochs();
     const { fourEyes, grants } = registry.access;
     const reserved = registry.access.reserved?.length ? registry.access.reserved : undefined;
+    const revokedNames = registry.access.revokedNames?.length
+      ? registry.access.revokedNames
+      : undefined;
     const { ledgers } = registry.topology!;
     const horizon = registry.horizon ?? undefined;
     if (horizon !== undefined && fromEpoch < horizon.epoch) {
       const text = `no_base: the cluster has archived its records up to epoch ${horizon.epoch}, and this place lacks them; begin a new place with the base from the backup that has it: evenkeel backup NEW --copy-base OLD --from ${horizon.epoch}`;
       throw new EvenkeelError('no_base', text);
     }
-    const cut = { fromEpoch, epoch, registry: { ledgers, fourEyes, grants, reserved, horizon } };
+    const cut = {
+      fromEpoch,
+      epoch,
+      registry: { ledgers, fourEyes, grants, reserved, revokedNames, horizon },
+    };
     const settings = withSettings
       ? cutSettingsOf(config, registry.topology!, registry.access, Date.now())
       : undefined;

@@ -11,6 +11,7 @@ import { showLoaded, useLoaded } from '../parts/loaded.ts';
 import type { Session } from '../parts/session.ts';
 import { facts, heading, idLink, section, tiles, timeLabel } from '../parts/widgets.ts';
 import { decodeU128, parseNumber, u128Bytes } from '../text/u128.ts';
+import { Author } from './author.ts';
 import { noteSection, tryWithNotes } from './notes.ts';
 import {
   archivedHint,
@@ -90,6 +91,10 @@ function TransferDetails({ session, id }: Props): Markup {
         'Details',
         facts([
           ['Booked', timeLabel(format, transfer.timestamp)],
+          [
+            'Booked by',
+            session.viewer.roles.includes('auditor') ? h(Author, { session, transfer }) : null,
+          ],
           ['Ended', end ? timeLabel(format, end.timestamp) : null],
           [
             'Expiry',

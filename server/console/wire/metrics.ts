@@ -110,3 +110,10 @@ export interface ReplicaMetrics {
  * the server keeps.
  */
 export type CheckpointsResponse = readonly { readonly log: number; readonly note: string }[];
+
+/** An item in the response of `Console/GetAuthor`: a line of the access log about one transfer. */
+export interface AuthorLine {
+  readonly who: string;
+  readonly call: string;
+  readonly outcome: string;
+}

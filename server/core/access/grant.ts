@@ -2,7 +2,7 @@
  * This folder is the role-based access control (RBAC) model, as plain data and functions.
  *
  * A `Grant` gives a role to a name. For readers, writers and overdrawers it may be limited to a
- * ledger and to ranges of account codes, and for `lender` and `compliance` to a ledger. Grants only
+ * ledger and to ranges of account codes, and for `lender`, `onboarder` and `compliance` to a ledger. Grants only
  * allow and never deny: a name may do what any of its grants allows. Of several limits on rate or
  * connections, however, the lowest applies. rights.ts combines the grants of one name.
  *
@@ -32,7 +32,12 @@ export const ROLES_0_2 = ['reader', 'writer', 'operator', 'auditor', 'administra
  * grant exactly these roles.
  */
 export const ROLES_0_3 = [...ROLES_0_2, 'lender', 'compliance'] as const;
-export const ROLES = [...ROLES_0_3, 'overdrawer'] as const;
+/**
+ * The roles of releases 0.4.0 and 0.5.0. Never extend this list: replaying those releases' log entries
+ * must grant exactly these roles.
+ */
+export const ROLES_0_4 = [...ROLES_0_3, 'overdrawer'] as const;
+export const ROLES = [...ROLES_0_4, 'onboarder'] as const;
 export type Role = (typeof ROLES)[number];
 
 /** The name of any caller that connects without TLS from the server's own machine. */
@@ -46,6 +51,16 @@ const U32_MAX = 0xffff_ffff;
  */
 export const ISSUER_LABEL = /^[a-z0-9-]{1,32}$/;
 const NAME = /^(?:cert|dn|uri|dns|(?:token|group)(?:\.[a-z0-9-]{1,32})?):(.+)$/su;
+
+/**
+ * What the access log records of a grant's holder, from least to most. Without a setting, it records the
+ * holder's orders to the service Bank.
+ * - `off`: not the draws, repayments and fees either, for a busy lending service.
+ * - `on`: also the holder's transfers and reads. If the log has no space, it only counts them.
+ * - `required`: the same, but without space in the log the holder is refused.
+ */
+export const LOGGINGS = ['off', 'on', 'required'] as const;
+export type Logging = (typeof LOGGINGS)[number];
 
 /** An inclusive range of account codes. */
 export interface CodeRange {
@@ -68,6 +83,7 @@ export interface Grant {
   readonly transfersPerSecond: number;
   /** Maximum number of the name's connections to each server. 0 means no limit. */
   readonly connections: number;
+  readonly logging?: Logging | undefined;
 }
 
 /** A request for grants that differ only in their ledger. Empty `ledgers` means all ledgers. */
@@ -155,6 +171,9 @@ export function grantsProblem(grants: GrantSet): string | null {
   if (transfersPerSecond > 0 && role !== 'writer' && role !== 'lender') {
     return 'transfers_per_second: only a writer or a lender books transfers; leave it out';
   }
+  if (grants.logging !== undefined && !(hasScope(role) && LOGGINGS.includes(grants.logging))) {
+    return `logging: every call of an ${role} is logged; leave it out`;
+  }
   return holderProblem(grants) ?? codesProblem(grants);
 }
 
@@ -175,7 +194,7 @@ function codesProblem({ role, codes }: GrantSet): string | null {
 
 /** Whether a grant of the role can be limited to a ledger. */
 export function hasScope(role: Role): boolean {
-  return hasCodes(role) || role === 'lender' || role === 'compliance';
+  return hasCodes(role) || role === 'lender' || role === 'compliance' || role === 'onboarder';
 }
 
 /** Whether a grant of the role can be limited to account codes. */

@@ -1,4 +1,12 @@
-import { ALL_LEDGERS, type Grant, ROLES, type Role, unlimitedGrant } from './grant.ts';
+import {
+  ALL_LEDGERS,
+  type Grant,
+  LOGGINGS,
+  type Logging,
+  ROLES,
+  type Role,
+  unlimitedGrant,
+} from './grant.ts';
 import { Scope } from './scope.ts';
 
 /** A caller's effective permissions: the combination of all its grants. */
@@ -24,6 +32,8 @@ export interface Rights {
   /** The lowest rate limit among the grants. 0 means no limit. */
   readonly transfersPerSecond: number;
   readonly connections: number;
+  /** The most that any grant asks the access log to record. */
+  readonly logging: Logging | undefined;
 }
 
 export function rightsOf(
@@ -41,12 +51,18 @@ export function rightsOf(
     overdraws: Scope.of(grants.filter(({ role }) => role === 'overdrawer')),
     transfersPerSecond: lowest(grants.map(({ transfersPerSecond }) => transfersPerSecond)),
     connections: lowest(grants.map(({ connections }) => connections)),
+    logging: loggingOf(grants),
   };
 }
 
 /** All roles without limits. Every caller has these rights until access control is enabled. */
 export const ALL_RIGHTS = rightsOf(ROLES.map((role) => unlimitedGrant('', role)));
 export const NO_RIGHTS = rightsOf([]);
+
+/** Whether the access log records the caller's transfers, and the accounts that it reads. */
+export function isLogged({ logging }: Rights): boolean {
+  return logging === 'on' || logging === 'required';
+}
 
 /** Whether the role is granted for all account codes of the ledger. */
 export function holdsWhole({ grants }: Rights, role: Role, ledger: number): boolean {
@@ -72,6 +88,14 @@ export function isBarred({ reserved, lends }: Rights, ledger: number): boolean {
  */
 export function mayBeBarred({ reserved, lends }: Rights): boolean {
   return reserved.size > 0 && !lends.isAll;
+}
+
+/** A grant without a setting still has its orders logged, so `off` needs every grant that can give one. */
+function loggingOf(grants: readonly Grant[]): Logging | undefined {
+  const most = LOGGINGS.findLast((logging) => grants.some((one) => one.logging === logging));
+  const isLoggedByDefault = ({ role, logging }: Grant) =>
+    logging === undefined && (role === 'lender' || role === 'writer');
+  return most === 'off' && grants.some(isLoggedByDefault) ? undefined : most;
 }
 
 function lowest(limits: readonly number[]): number {

@@ -3,11 +3,15 @@ import {
   grantsProblem,
   hasScope,
   holderProblem,
+  isGroup,
+  LOCAL,
+  nameProblem,
   type Role,
 } from '../access/grant.ts';
 import { isoTime } from '../iso-time.ts';
 import { ERASED_IDS_MAX } from '../limits.ts';
 import { type LayoutChange, layoutChangeProblem } from '../placement/request.ts';
+import type { ConfiguredAdministrators } from './administrators.ts';
 import { type ClusterChange, changeProblem } from './cluster-change.ts';
 import { type ClusterHorizon, horizonProblem, timeText } from './horizon.ts';
 
@@ -16,11 +20,19 @@ import { type ClusterHorizon, horizonProblem, timeText } from './horizon.ts';
  * applied.
  */
 export type RightsUpdate =
-  | ({ readonly change: 'grant' } & GrantSet)
+  /** `isLoggedIfNew` applies without `logging`. A grant that replaces another keeps that one's setting. */
+  | ({ readonly change: 'grant'; readonly isLoggedIfNew?: true } & GrantSet)
   /**
-   * Revokes a role in these ledgers. Empty `ledgers` revokes all the name's grants of that role.
+   * Revokes a role in these ledgers. Empty `ledgers` revokes all the name's grants of that role. With
+   * `overridesConfiguration`, which entries of older releases lack, an administrator also loses the role
+   * that a server's configuration gives.
    */
-  | ({ readonly change: 'revoke' } & Pick<GrantSet, 'name' | 'role' | 'ledgers'>)
+  | ({ readonly change: 'revoke'; readonly overridesConfiguration?: true } & Pick<
+      GrantSet,
+      'name' | 'role' | 'ledgers'
+    >)
+  /** Deletes a name's grants, and refuses all its calls from then on. `undo` admits it again, without roles. */
+  | { readonly change: 'revokeName'; readonly name: string; readonly undo: boolean }
   /**
    * Protects the accounts of the built-in banking module (loans, interest and so on) in these
    * ledgers, so that only that module may book on them. `undo` opens them to all writers again.
@@ -91,6 +103,11 @@ export type GuardedOperation =
 
 export type AccessChange =
   | RightsUpdate
+  /** A server reports the administrators that its configuration names. `members` are all servers' ids. */
+  | ({
+      readonly change: 'reportAdministrators';
+      readonly members: readonly number[];
+    } & ConfiguredAdministrators)
   | { readonly change: 'ask'; readonly operation: GuardedOperation }
   | { readonly change: 'approve' | 'reject' | 'close'; readonly number: number };
 
@@ -123,6 +140,17 @@ export function accessRequestProblem({ id, by, atMs, change }: AccessRequest): s
       return grantsProblem(change);
     case 'revoke':
       return holderProblem(change);
+    case 'revokeName': {
+      const problem =
+        isGroup(change.name) || change.name === LOCAL
+          ? `${change.name} stands for many callers: take its roles with 'evenkeel access revoke'`
+          : nameProblem(change.name);
+      return problem && `name: ${problem}`;
+    }
+    case 'reportAdministrators':
+      return change.members.includes(change.server)
+        ? (change.names.map(nameProblem).find(Boolean) ?? null)
+        : 'server: not a member';
     case 'enable':
       return null;
     case 'reserve':
@@ -154,7 +182,7 @@ function operationProblem(operation: GuardedOperation): string | null {
 }
 
 export function isOperation(request: RightsUpdate | GuardedOperation): request is GuardedOperation {
-  return !['grant', 'revoke', 'reserve', 'enable'].includes(request.change);
+  return !['grant', 'revoke', 'revokeName', 'reserve', 'enable'].includes(request.change);
 }
 
 export function isLayoutOperation(request: {
@@ -185,6 +213,10 @@ export function describeRequest(request: RightsUpdate | GuardedOperation): strin
       return `grant ${request.role} to ${request.name}${ledgersText(request)}${limitsText(request)}`;
     case 'revoke':
       return `revoke ${request.role} from ${request.name}${ledgersText(request)}`;
+    case 'revokeName':
+      return request.undo
+        ? `admit the revoked name ${request.name} again`
+        : `revoke the name ${request.name}, with all its roles`;
     case 'enable':
       return 'grant all roles to local';
     case 'reserve':
@@ -232,11 +264,12 @@ function ledgersText({ role, ledgers }: Pick<GrantSet, 'role' | 'ledgers'>): str
   return ` in ledger${ledgers.length > 1 ? 's' : ''} ${ledgers.join(', ')}`;
 }
 
-function limitsText({ codes, transfersPerSecond, connections }: GrantSet): string {
+function limitsText({ codes, transfersPerSecond, connections, logging }: GrantSet): string {
   const ranges = codes.map(({ first, last }) => (first === last ? first : `${first}-${last}`));
   return [
     ranges.length > 0 ? `, for codes ${ranges.join()}` : '',
     transfersPerSecond > 0 ? `, at most ${transfersPerSecond} transfers a second` : '',
     connections > 0 ? `, at most ${connections} connections` : '',
+    logging === undefined ? '' : `, with logging ${logging}`,
   ].join('');
 }

@@ -6,6 +6,7 @@ import {
   ROLES,
   ROLES_0_2,
   ROLES_0_3,
+  ROLES_0_4,
   unlimitedGrant,
 } from '../access/grant.ts';
 import {
@@ -14,6 +15,7 @@ import {
   APPROVALS_MAX,
   GRANTS_MAX,
   GRANTS_PER_NAME_MAX,
+  REVOKED_NAMES_MAX,
 } from '../limits.ts';
 import {
   type AccessRequest,
@@ -23,6 +25,11 @@ import {
   type RightsUpdate,
   roleFor,
 } from './access-change.ts';
+import {
+  administratorsIn,
+  type ConfiguredAdministrators,
+  withConfigured,
+} from './administrators.ts';
 import type { ClusterChange } from './cluster-change.ts';
 
 /**
@@ -45,6 +52,14 @@ export interface AccessState {
    * Absent if that was never set for any ledger.
    */
   readonly reserved?: readonly number[];
+  /** The names that every server refuses, whatever their certificate, token or groups. */
+  readonly revokedNames?: readonly string[];
+  /** The names that have lost the role administrator, so that no configuration gives it back. */
+  readonly revokedAdministrators?: readonly string[];
+  /** The administrators that each server's configuration names, as it last reported them. */
+  readonly administratorsByServer?: readonly ConfiguredAdministrators[];
+  /** The administrators that some server's configuration once named, and then no longer did. */
+  readonly removedFromConfig?: readonly string[];
   readonly approvals: readonly Approval[];
   readonly lastNumber: number;
   /** The outcomes of the newest requests by id, so that a duplicate gets the same outcome. */
@@ -142,6 +157,8 @@ function closed(state: AccessState, isMade: (approval: Approval) => boolean): Ac
 
 function decide(state: AccessState, request: AccessRequest): AccessStep {
   const { change, by } = request;
+  if (change.change === 'reportAdministrators')
+    return done(withConfigured(state, change, change.members), true);
   if (change.change === 'ask') return wait(state, change.operation, request);
   if ('number' in change) return settle(state, change.change, change.number, by);
   const step = changeRights(state, change);
@@ -160,17 +177,25 @@ function isSensitive(change: RightsUpdate): boolean {
 
 function changeRights(state: AccessState, change: RightsUpdate): AccessStep {
   if (change.change === 'revoke') return revoke(state, change);
+  if (change.change === 'revokeName') return revokeName(state, change);
   if (change.change === 'reserve') return reserve(state, change);
   if (change.change === 'enable') {
     const enabled = { ...state, isInForce: true, fourEyes: state.fourEyes || change.fourEyes };
-    const roles = change.withOverdrawer ? ROLES : change.withNewerRoles ? ROLES_0_3 : ROLES_0_2;
+    const roles = change.withOverdrawer ? ROLES_0_4 : change.withNewerRoles ? ROLES_0_3 : ROLES_0_2;
     const kept = change.keepLocal ? roles.map((role) => unlimitedGrant(LOCAL, role)) : [];
     return withGrants(state, enabled, kept);
   }
   const { name, role, codes, transfersPerSecond, connections } = change;
+  if (state.revokedNames?.includes(name)) {
+    const text = `${name} is revoked: 'evenkeel access revoke-name ${name} --undo' admits it again`;
+    return refuse(state, 'name_revoked', text);
+  }
   const ledgers = change.ledgers.length === 0 ? [ALL_LEDGERS] : [...new Set(change.ledgers)];
-  const grants = ledgers.map((ledger) => {
-    return { name, role, ledger, codes, transfersPerSecond, connections };
+  const grants = ledgers.map((ledger): Grant => {
+    const grant = { name, role, ledger, codes, transfersPerSecond, connections };
+    const replaced = state.grants.find((old) => compare(old, grant) === 0);
+    const logging = change.logging ?? (replaced ? replaced.logging : change.isLoggedIfNew && 'on');
+    return logging === undefined ? grant : { ...grant, logging };
   });
   return withGrants(state, state, grants);
 }
@@ -204,8 +229,13 @@ function revoke(state: AccessState, change: RightsUpdate & { change: 'revoke' })
     const text = `${name} is ${role} in all ledgers: revoke that, and grant those that are to stay`;
     return refuse(state, 'granted_everywhere', text);
   }
-  if (grants.length === state.grants.length) return done(state, false);
-  if (role === 'administrator' && state.isInForce && !grants.some((one) => one.role === role)) {
+  const hadGrant = grants.length < state.grants.length;
+  if (
+    hadGrant &&
+    role === 'administrator' &&
+    state.isInForce &&
+    !grants.some((one) => one.role === role)
+  ) {
     const text = `${name} is the last administrator with a grant: grant the role to another first`;
     return refuse(state, 'last_administrator', text);
   }
@@ -216,7 +246,60 @@ function revoke(state: AccessState, change: RightsUpdate & { change: 'revoke' })
   const approvals = state.approvals.filter(
     (one) => one.isDone || roleFor(one.asked) !== role || !hasLost(one),
   );
-  return done({ ...state, grants, approvals }, true);
+  if (!change.overridesConfiguration)
+    return hadGrant ? done({ ...state, grants, approvals }, true) : done(state, false);
+  const { revokedAdministrators: before = [] } = state;
+  if (before.length >= REVOKED_NAMES_MAX && !before.includes(name)) return tooManyRevoked(state);
+  // Record even a name that is no administrator now, because an old configuration file may name it.
+  const revokedAdministrators = [...new Set([...before, name])];
+  if (!administratorsIn(state).has(name)) return done({ ...state, revokedAdministrators }, false);
+  return refuseIfLastAdministrator(
+    state,
+    { ...state, grants, approvals, revokedAdministrators },
+    name,
+    1,
+  );
+}
+
+function revokeName(
+  state: AccessState,
+  change: RightsUpdate & { change: 'revokeName' },
+): AccessStep {
+  const { name, undo } = change;
+  const { revokedNames = [], revokedAdministrators = [] } = state;
+  if (revokedNames.includes(name) !== undo) return done(state, false);
+  if (undo)
+    return done({ ...state, revokedNames: revokedNames.filter((one) => one !== name) }, true);
+  if (revokedNames.length >= REVOKED_NAMES_MAX) return tooManyRevoked(state);
+  const after = {
+    ...state,
+    revokedNames: [...revokedNames, name].sort(),
+    // Admitting the name again must not bring back the role that a configuration gives.
+    revokedAdministrators: administratorsIn(state).has(name)
+      ? [...new Set([...revokedAdministrators, name])]
+      : revokedAdministrators,
+    grants: state.grants.filter((grant) => grant.name !== name),
+    approvals: state.approvals.filter((one) => one.isDone || one.askedBy !== name),
+  };
+  return refuseIfLastAdministrator(state, after, name, state.fourEyes ? 2 : 1);
+}
+
+/** Accepts the state `after` a revocation of `name`, unless that leaves fewer than `least` administrators. */
+function refuseIfLastAdministrator(
+  before: AccessState,
+  after: AccessState,
+  name: string,
+  least: number,
+): AccessStep {
+  const isNeeded = administratorsIn(before).has(name) && administratorsIn(after).size < least;
+  if (!isNeeded || !before.isInForce) return done(after, true);
+  const text = `${name} is the last administrator${least > 1 ? ' but one, and four eyes need two' : ''}: grant the role to another first`;
+  return refuse(before, 'last_administrator', text);
+}
+
+function tooManyRevoked(state: AccessState): AccessStep {
+  const text = `a cluster keeps at most ${REVOKED_NAMES_MAX} revoked names: undo some whose credentials have expired`;
+  return refuse(state, 'too_many_grants', text);
 }
 
 function isCoveredByOwnGrants({ askedBy, asked }: Approval, grants: readonly Grant[]): boolean {
@@ -282,7 +365,11 @@ function settle(
   if (how === 'reject') {
     // An administrator could otherwise keep the role for ever, by rejecting faster than the
     // approver approves.
-    if (asked.change === 'revoke' && asked.name === by && askedBy !== by) {
+    if (
+      (asked.change === 'revoke' || asked.change === 'revokeName') &&
+      asked.name === by &&
+      askedBy !== by
+    ) {
       const text = `request ${number} takes a role from ${by}: somebody else must decide on it`;
       return refuse(state, 'own_request', text);
     }

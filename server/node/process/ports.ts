@@ -79,6 +79,7 @@ export async function openConsole(parts: ProcessParts): Promise<OpenPort | null>
     auth,
     services,
     audit,
+    accessLog: parts.access.accessLog,
     sources: () => ({
       // The console doesn't show the sizes of the books, so don't measure them.
       ...metricSourcesOf(

@@ -336,6 +336,7 @@ export class ServerProcess {
       log,
       core: this.#core,
       dataFolder: folder.path,
+      auditKeys: () => this.#audit?.keysFingerprint ?? '',
       calls: new ServerCalls(memberChannels(() => this.#peers.members, tls)),
     });
     this.#readiness = new Readiness(config.server, this.#core, this.#access.authority);

@@ -119,6 +119,7 @@ export function baseTopologyOf(
     access: {
       inForce: rights.isInForce,
       troubles: access.problems(),
+      securitySettings: access.securitySettings(),
       unprotectedLedgers: unprotectedLedgers(core),
     },
     ...(promotion && { promotion }),

@@ -7,7 +7,7 @@ import type { ServerConfig } from '../../../server/system/config/config.ts';
 
 /**
  * Returns the first log entries of a restored cluster's metadata Raft group (registry). Zones and
- * servers come from the new configuration; ledgers, reserved ledgers, grants and the point up to
+ * servers come from the new configuration; ledgers, reserved ledgers, grants, revoked names and the point up to
  * which transfers are archived come from the backup.
  * As in any new cluster, access rights are enforced if the configuration names administrators, and
  * units are distributed if there are more servers than replicas.
@@ -22,6 +22,10 @@ export function registryEntries(
   const changes = registry.grants.map(({ ledger, ...grant }): RightsUpdate => {
     return { change: 'grant', ...grant, ledgers: ledger === ALL_LEDGERS ? [] : [ledger] };
   });
+  // Whoever restores has chosen the new administrators, and must not be locked out.
+  for (const name of registry.revokedNames ?? [])
+    if (!access.administrators.includes(name))
+      changes.push({ change: 'revokeName', name, undo: false });
   if (registry.reserved)
     changes.push({ change: 'reserve', ledgers: registry.reserved, undo: false });
   // Enable four eyes last, or the grants would each wait for a second person's approval.

@@ -33,7 +33,7 @@ interface Settings {
 export type Limits = Partial<
   Pick<
     MessageInitShape<typeof GrantRoleRequestSchema>,
-    'ledgers' | 'codes' | 'transfersPerSecond' | 'connections'
+    'ledgers' | 'codes' | 'transfersPerSecond' | 'connections' | 'logging'
   >
 >;
 

@@ -24,6 +24,8 @@ export function withoutRights(gateway: Gateway, tls: ServerTls | null): AccessDe
     administration: new AccessAdmin({
       authority,
       changes: { changeAccess: absent },
+      version: { refusal: absent },
+      reportConfiguration: absent,
       askServers: absent,
       time: absent,
       namedServers: () => [],
