@@ -18,7 +18,10 @@ const guarded = await startOverdraftBanks();
 const { run, save } = commandsOn(addresses);
 const IBAN = 'DE89370400440532013000';
 
-async function bankOf(terms: { from: string; [name: string]: unknown }[] = [TERMS, SAVINGS], firstDay = '2024-01-20') {
+async function bankOf(
+  terms: { from: string; [name: string]: unknown }[] = [TERMS, SAVINGS],
+  firstDay = '2024-01-20',
+) {
   const bank = await newBank(
     terms.map((one) => (one.from < firstDay ? { ...one, from: firstDay } : one)),
     { firstDay, chart: [MIGRATION] },
@@ -78,7 +81,11 @@ describe('current accounts', () => {
     expect(await bank.account(2n)).toMatchObject({ balance: -1_031_00n, interest: 0n });
     const { liabilities } = await balanceSheet(bank.institution);
     expect(liabilities.lines.find(({ code }) => code === 2010)?.amount).toBe(3_000_00n);
-    const statement = await readStatement(bank.institution, { accountId, from: FIRST + 19, limit: 9 });
+    const statement = await readStatement(bank.institution, {
+      accountId,
+      from: FIRST + 19,
+      limit: 9,
+    });
     expect(
       JSON.stringify(statement, (_, value) => (typeof value === 'bigint' ? '' : value)),
     ).toContain('Balance brought forward');
