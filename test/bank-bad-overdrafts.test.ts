@@ -148,7 +148,11 @@ describe('a limit that is cut', () => {
     await bank.liveThrough(17);
     const arrears = { daysPastDue: 5, due: 400_00n };
     expect([await one.standing(), await standingOf(line)]).toMatchObject([arrears, arrears]);
-    expect((await loanBook(bank.institution)).bands[1]).toMatchObject({
+    const performing = await bank.customer(0n, 500_00n);
+    await performing.spend(100_00n);
+    const { bands } = await loanBook(bank.institution);
+    expect(bands[0]).toMatchObject({ loans: 0, principal: 0n });
+    expect(bands[1]).toMatchObject({
       loans: 2,
       principal: 2_000_00n,
       due: 800_00n,

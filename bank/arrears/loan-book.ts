@@ -53,7 +53,7 @@ const BANDS_FROM = [0, 1, 31, 61, 91, 181];
 const UNITS_AT_ONCE = 16;
 
 /**
- * Returns the ageing report: all loans and overdrafts by days past due. It reads live balances, not a consistent
+ * Returns the ageing report: all loans, and the overdrafts that are past due, by days past due. It reads live balances, not a consistent
  * snapshot, and computes arrears only for loans with an amount booked as due. `onProgress` receives
  * the number of loans read so far.
  */
@@ -117,7 +117,7 @@ export async function loanBook(
         all.map((one) => one.account('current')),
       );
       for (const [i, pastDue] of (await pastDueOf(all, present)).entries())
-        add(max(0n, -funds[i]!.balance), pastDue);
+        if (pastDue.days > 0) add(max(0n, -funds[i]!.balance), pastDue);
       seen += all.length;
       onProgress(seen);
     }
