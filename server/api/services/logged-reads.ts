@@ -20,9 +20,11 @@ export function withReadLogged(method: DescMethod, handler: Handler, report: OnD
   return (call, reply) => {
     const caller = callerOf(call);
     if (!caller.logsReads) return handler(call, reply);
+    const log = async (response: Buffer): Promise<void> =>
+      logRead(caller, method, call.request, response);
     handler(call, (error, response) => {
       if (error !== null) return reply(error);
-      Promise.try(() => logRead(caller, method, call.request, response!)).then(
+      log(response!).then(
         () => reply(null, response),
         (failure: unknown) => reply(toReportedStatus(failure, report)),
       );
