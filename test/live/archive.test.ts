@@ -1,6 +1,7 @@
 import { cpSync, mkdirSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { parse } from 'csv-parse/sync';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { timeZoneEntries } from '../../bank/control-records/entries.ts';
 import { closeArchivedDays } from '../../bank/days/restored.ts';
@@ -161,7 +162,26 @@ test('a cluster under load archives twice, loses servers, and is restored and pr
   const prove = `audit prove transfer ${plain.id} ${file('proof')} ${as('ann')}`;
   expect(await refused(prove)).toMatch(/archived.*--backup/s);
   await evenkeel(`${prove} --backup ${place}`);
-  await evenkeel(`audit verify ${file('proof')} --policy ${file('bank/policy.txt')}`);
+  const policy = `--policy ${file('bank/policy.txt')}`;
+  await evenkeel(`audit verify ${file('proof')} ${policy}`);
+
+  // Working papers open with the balances at the horizon, and list only later transfers.
+  await evenkeel(`audit export ${file('books')} ${as('ann')}`);
+  await evenkeel(`audit verify ${file('books')} ${policy} --csv ${file('papers')}`);
+  const [accounts, transfers] = ['accounts', 'transfers'].map((name) =>
+    parse<Record<string, string>>(readFileSync(file(`papers/${name}.csv`)), {
+      columns: true,
+      bom: true,
+    }),
+  );
+  const cents = (amount = ''): bigint => BigInt(amount.replace('.', ''));
+  const payer = accounts!.find(({ account }) => BigInt(account!) === a)!;
+  const paid = transfers!
+    .filter(({ debit_account: id, sides }) => id === payer.account && sides !== 'credit')
+    .reduce((sum, { posted }) => sum + cents(posted), 0n);
+  expect(cents(payer.opening)).toBeGreaterThanOrEqual(8_000n * 3n);
+  expect(paid).toBeGreaterThan(0n);
+  expect(cents(payer.closing)).toBe(cents(payer.opening) + paid);
 
   // The new server gets a snapshot with a base, and must then cosign in place of server 1.
   cluster.kill(2, 'SIGKILL', { hold: true });

@@ -2,6 +2,7 @@ import type { Browser, Page } from 'playwright-core';
 import { beforeAll, beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { TransferWord } from '../../ledger/layout.ts';
 import { freePorts } from '../../live/cluster/free-ports.ts';
+import { GrantLogging } from '../../proto/evenkeel/v1/access_pb.ts';
 import { Ledger } from '../../proto/evenkeel/v1/ledger_pb.ts';
 import { DAY_MS } from '../../proto/time.ts';
 import { GuardedCluster, u128 } from '../../server/api/access/testing/cluster.ts';
@@ -111,6 +112,33 @@ describe('with rights in force the console', BUDGET, () => {
     ]);
     const rows = await rowsOf(page, 'Transfers in flight');
     expect(rows.map((cells) => cells[2])).toEqual(['47.11 EUR', 'hidden']);
+  });
+
+  test('tells an auditor who booked a transfer on another server, and nobody else', async () => {
+    await cluster.grant('token:clara', 'writer', { logging: GrantLogging.ON });
+    for (const role of ['reader', 'auditor'] as const) await cluster.grant('token:ada', role);
+    await cluster.grant('token:rita', 'reader');
+    const [clara, app] = [await cluster.as('token:clara'), await cluster.as('cert:app')];
+    const [ledger, code] = [840, 1];
+    await app.call(Ledger.method.createAccounts, { accounts: [{ id: u128(3), ledger, code }] });
+    const payment = { debitAccountId: u128(2), creditAccountId: u128(3), amount: u128(5) };
+    for (const [i, sender] of [clara, app].entries()) {
+      const transfers = [{ ...payment, id: u128(71 + i), ledger, code }];
+      await sender.call(Ledger.method.createTransfers, { transfers });
+    }
+    const authorSeenBy = async (viewer: string, id: number) => {
+      const page = await openPage(
+        browser,
+        `https://127.0.0.1:${ports[1]}/#/transfer/${id}`,
+        TRUSTING,
+      );
+      await give(page, await cluster.provider.sign(viewer));
+      await region(page, 'Details').getByText('Ledger').waitFor();
+      return page.locator('.facts div', { hasText: 'Booked by' }).locator('dd');
+    };
+    await sees(await authorSeenBy('ada', 71)).toEqual(['token:clara, by Ledger/CreateTransfers']);
+    await sees(await authorSeenBy('ada', 72)).toEqual([expect.stringContaining('not logged')]);
+    await sees(await authorSeenBy('rita', 71)).toEqual([]);
   });
 
   test('asks for a name, shows what its token may see, also by another server, and no longer', async () => {
