@@ -51,13 +51,15 @@ async function staff(name: string, roles: readonly Role[], limits: Limits = {}) 
   };
 }
 
+/** Returns a name's orders in the access log, without the lines that list their transfers. */
 async function logOf(name: string, outcome: string): Promise<string[]> {
   return (await stored(cluster.path('data-1'), 'calls'))
     .filter((line) => line.who === `cert:${name}` && line.outcome === outcome)
+    .filter(({ detail }) => !detail.startsWith('transfers '))
     .map(({ call, detail }) => `${call} ${detail}`);
 }
 
-test('a lender who is only a reader does a whole day, and the log names each decision once', async () => {
+test('a lender who is only a reader does a whole day, and the log names each order once', async () => {
   const [ledger, from] = [++ledgers, '2023-12-30'];
   const terms = [TERMS, SAVINGS].map((one) => ({ ...one, from }));
   await newBank(client, ledger, { firstDay: from, terms, chart: [MIGRATION, RETAINED] });
@@ -72,13 +74,16 @@ test('a lender who is only a reader does a whole day, and the log names each dec
     [`account open 7 ${IBAN}`, `OpenAccount {"ledger":${ledger},"customer":"7"}`],
     [`account claim ${current} SAVER6`, `ClaimName {"ledger":${ledger},"accountId":"${current}"}`],
     ['loan open 7 --product 1 --limit 5000', `OpenLoan ${on(7, '"product":1,"margin":"0%"')}`],
-    ['loan draw 7 1000 --id 1 --reference R1 --metadata __proto__=kept'],
-    ['loan fee 7 5 --id 2'],
+    [
+      'loan draw 7 1000 --id 1 --reference R1 --metadata __proto__=kept',
+      `Draw ${on(7, '"id":"1"')}`,
+    ],
+    ['loan fee 7 5 --id 2', `ChargeFee ${on(7, '"id":"2"')}`],
     ['loan waive 7 --fees all --reason Goodwill --id 3', `Waive ${on(7, '"id":"3","all":true')}`],
-    ['loan repay 7 100 --id 4'],
+    ['loan repay 7 100 --id 4', `Repay ${on(7, '"id":"4"')}`],
     ['loan reverse 7 4 --id 5', `ReverseRepayment ${on(7, '"id":"5","repaymentId":"4"')}`],
-    ['loan fee 7 5 --id 31'],
-    ['loan repay 7 5 --id 32'],
+    ['loan fee 7 5 --id 31', `ChargeFee ${on(7, '"id":"31"')}`],
+    ['loan repay 7 5 --id 32', `Repay ${on(7, '"id":"32"')}`],
     ['loan refund 7 all --reason Goodwill --id 33', `RefundFee ${on(7, '"id":"33","all":true')}`],
     ['loan limit 7 2000 --id 6', `SetLimit ${on(7, '"id":"6"')}`],
     [

@@ -45,7 +45,7 @@ const nameOf = (status: BankStatus) => BankStatusSchema.value[status]!.localName
 const newId = () => `${id()}`;
 const loggedFor = async (name: string, chain: 'calls' | 'refusals' = 'calls') =>
   (await stored(cluster.path('data-1'), chain))
-    .filter(({ who }) => who === name)
+    .filter(({ who, detail }) => who === name && !detail.startsWith('transfers '))
     .map(({ call, outcome }) => `${call} ${outcome}`);
 
 /** Opens an institution, and as its lender a loan with a limit of 5,000.00. */

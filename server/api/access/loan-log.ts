@@ -123,6 +123,8 @@ export function detailsOfBankCall(method: DescMethod, request: Buffer): string[]
     const message = fromBinary(method.input, request, { readUnknownFields: false });
     fields = toJson(method.input, message) as object;
   } catch {
+    // The bank refuses the request too, and says which field of its note is malformed.
+    if (method.input.field.note !== undefined) return ['{}'];
     throw invalid(`the request is no valid ${method.input.name}`);
   }
   const list = importedListOf(method)?.name ?? '';
