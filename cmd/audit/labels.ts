@@ -14,6 +14,8 @@ async function printLabels(client: EvenkeelClient): Promise<void> {
   const { allNames, chartOf, Institution } = await import('../../bank/index.ts');
   const [ledgers, { units }] = await Promise.all([client.ledgers(), client.topology()]);
   for (const ledger of ledgers) {
+    if (ledger.currencyCode)
+      console.log(toJson({ ledger: ledger.number, label: ledger.currencyCode }));
     const institution = await Institution.find(client, ledger, units);
     if (institution === null) continue;
     for (const { code, name } of (await chartOf(institution)).values())

@@ -21,6 +21,11 @@ export function register(audit: Command): void {
       addValue,
       [],
     )
+    .option(
+      '--other-since <checkpoint>',
+      "another auditor's checkpoint that the books must extend; it excuses no gap; repeatable",
+      addValue,
+    )
     .option('--strict', 'fail instead of warning if the checkpoint does not bind all that is shown')
     .option(
       '--expect <scope>',

@@ -107,6 +107,18 @@ test("the demo bank's working papers tie to its balance sheet to the cent", {
   ).toMatchObject([{ name: '', label_unverified: `'${FORMULA}` }]);
   expect(table('all/transfers').map(({ code }) => code)).toContain('9004');
 
+  expect(table('all/trial-balance')[0]!.currency_unverified).toMatch(/^[A-Z]{3}$/);
+
+  await run('day close 2023-07-14 --cut-only');
+  await run('audit export early');
+  const early = await run('audit verify early --policy policy.txt --to 2023-07-14');
+  expect(early.stdout).toContain('[interest_unbooked]');
+  const others = '--other-since books/epochs/checkpoint';
+  await run('audit export later --since books/epochs/checkpoint --from 2023-07-13');
+  const asked = '--expect all --asked 2023-07-01';
+  const first = await run(`audit verify later --policy policy.txt ${asked} ${others}`, 1);
+  expect(first.stdout).toMatch(/are still the first of.*\[period_short\]/s);
+
   await run(`audit prove balance ${IBAN} proof --at 2023-07-13`);
   expect((await run('audit verify proof --policy policy.txt')).stdout).toContain(
     'debits 0, credits 0',

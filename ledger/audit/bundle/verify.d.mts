@@ -42,6 +42,7 @@ export interface VerifyOptions {
   readonly policy?: Uint8Array | undefined;
   readonly formerPolicy?: Uint8Array | undefined;
   readonly since?: readonly Uint8Array[];
+  readonly ownSince?: readonly Uint8Array[];
   readonly explain?: boolean;
   readonly strict?: boolean;
   readonly witnesses?: Uint8Array;

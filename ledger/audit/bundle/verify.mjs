@@ -74,6 +74,8 @@ const REASONS = {
   record_foreign: 'a record does not belong here',
   record_form: 'a record has an unknown version or leg',
   record_order: 'records are not in the order of the log',
+  rival_successor:
+    'the bank has closed a former cluster in favour of another one, whose logs are still open; ask for a bundle of that one',
   scope_other: 'the bundle is not of the kind that you need',
   seal_order: 'a seal does not follow the one before it',
   signature_missing: 'the log has not signed its checkpoint',
@@ -1128,6 +1130,8 @@ class UnmatchedLegs {
    * sent less arrived, and `time` is that of the first posting.
    */
   byKey = new Map();
+  /** The first transfer whose two sides differ in code or user data, or undefined. */
+  relabelled;
 
   /** Matches the postings of these units' folders for which `isWanted` is true. */
   static async of(logs, isWanted = () => true) {
@@ -1160,6 +1164,12 @@ class UnmatchedLegs {
       posted: 0n,
       debitLessCreditLegs: 0,
     };
+    if (debitLessCreditLegs !== 0) {
+      const labels = UnmatchedLegs.#labelsOf(transfer);
+      if (sum.debitLessCreditLegs === -debitLessCreditLegs && sum.labels !== labels)
+        this.relabelled ??= transfer.slice(0, 48);
+      sum.labels = labels;
+    }
     sum.pending += sign * change.pending;
     sum.posted += sign * change.posted;
     sum.debitLessCreditLegs += debitLessCreditLegs;
@@ -1190,6 +1200,12 @@ class UnmatchedLegs {
       debitLessCreditLegs: Number(leg === HOME) - Number(leg === FAR),
       time,
     };
+  }
+
+  /** Returns a transfer's user data and code, by which auditors draw samples. */
+  static #labelsOf(transfer) {
+    const userData = transfer.subarray(AT.userData128 - AT.id, AT.userData32 + 4 - AT.id);
+    return `${keyOf(userData)}${u16(transfer, AT.code - AT.id)}`;
   }
 
   static #keyOf({ transfer, ledger, from, to }) {
@@ -1945,6 +1961,8 @@ function transitText(rest, { byKey }) {
  */
 async function checkCrossings(claims, logs, unmatched, closing, slots, mustListOpening) {
   checkClearing(closing, slots);
+  if (unmatched.relabelled !== undefined)
+    must(false, 'unmatched', `the code or user data of ${idText(idKey(unmatched.relabelled, 0))}`);
   const withOpeningSeal =
     logs.length > 1 ? logs.filter(({ range }) => range.sealFrom !== null) : [];
   const isOpeningKnown = withOpeningSeal.every((log) => log.has('content-from.bin'));
@@ -2722,6 +2740,13 @@ function checkFormers(claims, { newest, closed }, witnessedHeads, keys, options)
   for (const former of new Set([...mustBeClosed, ...mentioned])) {
     if (former === cluster) continue;
     const [ends, { name }] = [closedHeadsOf(former), keys[0]];
+    const rival = successionFrom(former) === null ? ends[0]?.successor : undefined;
+    if (rival !== undefined && rival !== cluster && !closed.has(originOf(rival, 0)))
+      must(
+        retired.includes(rival) || !mustBeClosed.includes(former),
+        'rival_successor',
+        `${former} in favour of ${rival}`,
+      );
     if (successionFrom(former) === null)
       failOrWarn(
         former,
@@ -2856,7 +2881,7 @@ function checkExpected(
   claims,
   { scope, fromEpoch, toEpoch },
   epochs,
-  { expect, since = [], sinceIncludingFormer = since, trustOpening },
+  { expect, since = [], ownSince = since, trustOpening },
 ) {
   const [kind, subject = ''] = expect.split(':');
   const own = `${scope.ledger ?? scope.account ?? scope.transfer ?? ''}`;
@@ -2865,7 +2890,7 @@ function checkExpected(
   const isIt = isKind && (subject && `${BigInt(subject)}`) === own;
   must(isIt, 'scope_other', `it is ${scope.kind}${own && `:${own}`}, and not ${expect}`);
   if (!hasRecords(scope) || kind === 'balance') return [`it is ${expect}`];
-  const sizes = sinceIncludingFormer
+  const sizes = ownSince
     .map((bytes) => parseCheckpoint(utf8.encode(keptText(bytes))))
     .flatMap(({ origin, size }) => (origin.endsWith('/epochs') ? size : []));
   const oldestKeptEpoch = sizes.length === 0 ? undefined : Math.min(...sizes);
@@ -2914,6 +2939,7 @@ const BANK = {
   accrual: 8,
   dayClosed: 9004,
   cutOff: 9005,
+  dayWorked: 9007,
   name: 9008,
   controlAccount: 9901,
   namesAccount: 9903,
@@ -2946,6 +2972,8 @@ class BusinessDays {
   #cutOffs = new Map();
   /** By ledger: the timestamp of the next member of the bank's chain of records, while one is open. */
   #nextMember = new Map();
+  /** By ledger: the last day whose interest is recorded as booked. */
+  workedUntil = new Map();
 
   /** Takes any entry, in the order of its log. Ignores a chain unless its first record closes a day, and has an id derived from that day. */
   add(entry) {
@@ -2955,6 +2983,7 @@ class BusinessDays {
       u16(entry, AT.code),
       u32(entry, AT.userData32),
     ];
+    if (code === BANK.dayWorked && isOfDay(entry, number)) this.workedUntil.set(ledger, number);
     const timestamp = big(entry, AT.timestamp, 2);
     const beginsChain =
       code === BANK.dayClosed &&
@@ -3052,6 +3081,12 @@ class Period {
           ? from.first - 1n
           : endOf(from.day - 1, isInstitution && !startsAtFirstBusinessDay);
     if (to !== undefined) until = to.day === undefined ? to.last : endOf(to.day, isInstitution);
+    const isClosed = this.days.endOf(ledger, unit, to?.day) !== undefined;
+    if (isClosed && (this.days.workedUntil.get(ledger) ?? 0) < to.day)
+      warnOnce(
+        'interest_unbooked',
+        `these records lack the day's work of ${dayText(to.day)}, so its interest is missing from the papers`,
+      );
     const where = `ledger ${ledger} in ${folder}, ${periodText(range)}`;
     must(after <= until, 'period_short', where);
     must(after >= (sealFrom?.lastRow ?? after) && until <= sealTo.timestamp, 'period_short', where);
@@ -3214,7 +3249,8 @@ function sealedByCode(logs) {
 
 /**
  * Parses the bank's file of labels, which nothing proves: a JSON object on each line, with `label`
- * and either `account` or `ledger` and `code`. Returns the labels by the id or by `ledger/code`.
+ * and either `account`, or `ledger` and `code`, or only `ledger` for its currency. Returns the labels by the
+ * id, by `ledger/code` or by `ledger/currency`.
  */
 export function parseLabels(bytes) {
   const labels = new Map();
@@ -3224,7 +3260,7 @@ export function parseLabels(bytes) {
     at = end;
     if (text === '') continue;
     try {
-      const { account, ledger, code, label } = JSON.parse(text);
+      const { account, ledger, code = 'currency', label } = JSON.parse(text);
       const key = account === undefined ? `${ledger}/${code}` : BigInt(account);
       labels.set(key, [...(labels.get(key) ?? []), label.normalize()]);
     } catch {
@@ -3426,7 +3462,8 @@ class WorkingPapers {
   }
 
   #ledgerCells(ledger) {
-    const { currency = '', currencyCode = currency } = this.ledgers.get(ledger) ?? {};
+    const [label] = this.labels.get(`${ledger}/currency`) ?? [];
+    const { currency = '', currencyCode = label ?? currency } = this.ledgers.get(ledger) ?? {};
     return {
       ledger,
       currency_unverified: textCell(String(currencyCode)),
@@ -3499,7 +3536,7 @@ function isControlRecord(entry) {
  * - `acceptLost`: ids of predecessor clusters whose lost records are accepted.
  * - `retired`: ids of other clusters whose logs the witnesses' operators have removed.
  * - `expect`: the scope that the bundle must have, such as 'all'.
- * - `sinceIncludingFormer`: the checkpoints after which `expect` allows no gap, if more than `since`.
+ * - `ownSince`: the auditor's own checkpoints, after which `expect` allows no gap. By default all of `since`.
  * - `trustOpening`: turns such a gap into a warning, for books whose older records are archived.
  * - `asked`, `from`, `to`: by `parseMoment`, when the bundle was asked for, and the period to cover.
  * - `papers`: { labels, withControlRecords }. A VERIFIED result then has the working papers as `tables`.
@@ -3682,7 +3719,7 @@ export async function verifyDropped(bundle, lost, options) {
   const now = await verifyBundle(bundle, {
     ...options,
     since: since.filter((one) => !isFormer(one)),
-    sinceIncludingFormer: since,
+    ownSince: options.ownSince ?? since,
   });
   const former = await verifyBundle(lost, {
     policy: formerPolicy,
@@ -3832,7 +3869,9 @@ async function readSince(file, { policy, formerPolicy }) {
       await signersOf(note, [...own.logs, ...own.witnesses.values()]);
     }
   } catch (error) {
-    throw new Error(`${file} is not a checkpoint to compare with: ${error.message}`);
+    const advice =
+      error.code === 'log_unknown' ? '; after a restore or promotion, add --former-policy' : '';
+    throw new Error(`${file} is not a checkpoint to compare with: ${error.message}${advice}`);
   }
   return bytes;
 }
@@ -3901,6 +3940,7 @@ const scopeName = matching(
 const OPTIONS = {
   '--policy': ['FILE', readPolicy],
   '--since': ['FILE', asGiven],
+  '--other-since': ['FILE', asGiven],
   '--strict': [],
   '--expect': ['SCOPE', scopeName],
   '--trust-opening': [],
@@ -3922,7 +3962,10 @@ const OPTIONS = {
 
 /** Returns the options by their names in camel case, and the paths of the files that they name. */
 async function readOptions(args) {
-  const [options, files] = [{ since: [], witnessed: [], acceptLost: [], retired: [] }, []];
+  const [options, files] = [
+    { since: [], otherSince: [], witnessed: [], acceptLost: [], retired: [] },
+    [],
+  ];
   for (let i = 0; i < args.length; i += 1) {
     const flag = args[i];
     if (!flag.startsWith('-')) {
@@ -3971,9 +4014,12 @@ async function parseArguments(args) {
   if (misuse !== undefined) throw new Error(misuse[1]);
   for (const file of [...outside, dropped ?? []].flat()) await mustLieOutside(folder, file);
   for (const file of dropped === undefined ? [] : outside) await mustLieOutside(dropped, file);
+  const readAllSince = (files) => Promise.all(files.map((file) => readSince(file, options)));
+  const ownSince = await readAllSince(options.since);
   return {
     ...options,
-    since: await Promise.all(options.since.map((file) => readSince(file, options))),
+    ownSince,
+    since: [...ownSince, ...(await readAllSince(options.otherSince))],
     lost: dropped === undefined ? undefined : await openFolder(dropped),
     files: await openFolder(folder),
     ...(csv !== undefined && {

@@ -66,6 +66,7 @@ it.each([
   ['another id', [{}], [{ id: 101n }], 'unmatched'],
   ['another payee', [{}], [{ credit: 8n }], 'unmatched'],
   ['another payer', [{}], [{ debit: 2n }], 'unmatched'],
+  ['another code', [{}], [{ code: 99 }], 'unmatched'],
   ['two halves', [{}], [CENTS(25n), CENTS(25n)], 'unmatched'],
   [
     'amounts that offset',

@@ -97,6 +97,19 @@ it('no gap may follow any older checkpoint, in whatever order they are given', a
   ]);
 });
 
+it("another auditor's checkpoint neither excuses a gap nor makes one", async () => {
+  const unit = oneUnit();
+  for (const epoch of [1, 2, 3, 4]) unit.seal(epoch);
+  const from3 = (others: number, ...own: number[]) =>
+    outcome(
+      unit,
+      4,
+      (kept) => ({ expect: 'all', since: [others, ...own].map(kept), ownSince: own.map(kept) }),
+      { from: { epoch: 3 } },
+    );
+  expect([await from3(3), await from3(1, 3)]).toEqual(['period_short', 'VERIFIED']);
+});
+
 it('a first audit starts with the books, since records before a backdated seal can hold another past', async () => {
   const unit = oneUnit();
   unit.passDays(2);

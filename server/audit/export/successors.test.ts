@@ -86,7 +86,9 @@ it('a restored cluster verifies once the former one is closed, and that one neve
   witness.close(FIRST, SECOND);
   expect(await outcome(witness, cent, SECOND)).toBe('VERIFIED');
   expect(await outcome(witness, million, FIRST, unaware)).toBe('unwitnessed');
-  expect(await outcome(witness, million, THIRD, unaware)).toBe('former_open');
+  expect(await outcome(witness, million, THIRD, unaware)).toBe('rival_successor');
+  const misled = { ...unaware, retired: [FIRST] };
+  expect(await outcome(witness, million, THIRD, misled)).toBe('rival_successor');
 });
 
 it('a restore from behind the witness needs the consent of the auditor, and stays visible', async () => {

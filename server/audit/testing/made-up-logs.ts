@@ -67,6 +67,7 @@ export interface MadeUpTransfer {
   readonly credit: bigint;
   readonly amount: bigint;
   readonly ledger?: number;
+  readonly code?: number;
   readonly flags?: number;
   readonly leg?: number;
   readonly otherUnit?: number;
@@ -465,6 +466,7 @@ function transferRecord(
     ledger,
     flags,
     pendingId = 0n,
+    code = 7,
   }: MadeUpTransfer & { ledger: number; flags: number },
   timestamp: bigint,
 ): Uint32Array {
@@ -475,7 +477,7 @@ function transferRecord(
   putWords(record, TransferWord.amount, 4, amount);
   putWords(record, TransferWord.pendingId, 4, pendingId);
   record[TransferWord.ledger] = ledger;
-  record[TransferWord.codeAndFlags] = 7 | (flags << 16);
+  record[TransferWord.codeAndFlags] = code | (flags << 16);
   writeU64(record, TransferWord.timestamp, timestamp);
   return record;
 }
