@@ -1,5 +1,5 @@
 import type { RunningAccount } from '../../../bank/index.ts';
-import { ACCRUED, ARREARS_SINCE, CUSTOMER } from './columns.ts';
+import { ACCRUED, ARREARS_SINCE, CUSTOMER, SIDE } from './columns.ts';
 import type { ContractLayout } from './contracts.ts';
 import { BLOCK_COLUMNS, blocksIn } from './details.ts';
 import { definedFields } from './row-cells.ts';
@@ -8,6 +8,7 @@ import { definedFields } from './row-cells.ts';
 const COLUMNS = {
   customer: CUSTOMER,
   balance: { type: 'amount', isNeeded: true, spellings: /^(current|ledger|book|account)balance$/ },
+  side: SIDE,
   iban: { spellings: /^accountiban$/ },
   limit: { type: 'amount', spellings: /^(arranged)?(overdraft|od|credit)limit$/ },
   product: { spellings: /^overdraftproduct$/ },
@@ -25,7 +26,7 @@ export const ACCOUNTS: ContractLayout<RunningAccount, keyof typeof COLUMNS> = {
   columns: COLUMNS,
   itemIn: (cells, row) => ({
     party: cells.party(row, 'customer'),
-    balance: cells.needed(row, 'balance', cells.signedAmount(row, 'balance')),
+    balance: cells.needed(row, 'balance', cells.balance(row, 'balance', 'side')),
     ...definedFields({
       name: cells.name(row, 'iban'),
       limit: cells.amount(row, 'limit'),

@@ -40,6 +40,9 @@ export const ARREARS_SINCE: ImportColumn = {
   type: 'day',
   spellings: /^((in)?arrears|overdue|pastdue)since(date)?$/,
 };
+export const SIDE: ImportColumn = {
+  spellings: /^(sign|dc|cd|drcr|crdr|debitcredit|creditdebit|cdtdbt|sh|sollhaben)(ind(icator)?)?$/,
+};
 export const RATE: ImportColumn = {
   spellings: /^(annual|nominal|current|note)?(int|interest)?rate(pa)?$/,
 };

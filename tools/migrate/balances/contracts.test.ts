@@ -3,6 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, describe, expect, it } from 'vitest';
 import { parseDay } from '../../../bank/index.ts';
+import { ACCOUNTS } from './accounts.ts';
 import { type Contract, type ContractLayout, readContracts } from './contracts.ts';
 import { DEPOSITS } from './deposits.ts';
 import { LOANS } from './loans.ts';
@@ -103,6 +104,9 @@ describe('a column that is not read', () => {
     ['Prolongation', 'ja'],
     ['blocked', 'Y'],
     ['compounding', 'daily'],
+    ['dr_cr', 'D'],
+    ['Devise', '$'],
+    ['remark', 'Frozen by court order'],
   ])('stops the import as %s with %s, until it is ignored', async (name, cell) => {
     const lines = [`${HEAD},${name}`, '6,1.00,2026-03-15,', `${ROW},${cell}`];
     await expect(read(lines)).rejects.toThrow(`--ignore-column '${name}'`);
@@ -192,4 +196,19 @@ it('reads deposits, with the same checks', async () => {
   ]);
   await expect(read([...lines, 'Summe;10.400,00;;;;;'], {}, DEPOSITS)).rejects.toThrow('10500.00');
   await expect(read([...lines, lines[2]!], {}, DEPOSITS)).rejects.toThrow('also in line 3');
+});
+
+it.each([
+  ['dr_cr', 'D', 'C'],
+  ['CdtDbtInd', 'DBIT', 'CRDT'],
+  ['S/H', 'S', 'H'],
+  ['sign', '-', '+'],
+])("reads the side of an account's balance from a column %s", async (name, debit, credit) => {
+  const lines = [`customer,balance,${name}`, `7,400.00,${debit}`, `8,50.00,${credit}`, '9,0.00,'];
+  const { rows } = await read(lines, {}, ACCOUNTS);
+  expect(rows.map(({ item }) => item)).toMatchObject(
+    [-400_00n, 50_00n, 0n].map((balance) => ({ balance })),
+  );
+  await expect(read([...lines, '10,1.00,'], {}, ACCOUNTS)).rejects.toThrow('has no side');
+  await expect(read([...lines, `10,-1.00,${debit}`], {}, ACCOUNTS)).rejects.toThrow('a minus and');
 });

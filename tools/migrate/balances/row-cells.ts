@@ -14,6 +14,9 @@ import {
   type DecimalMark,
   dateOf,
   minorUnitsOf,
+  type SideMark,
+  sideMarkOf,
+  withSide,
 } from './cells.ts';
 import { NotationFinder } from './notation-finder.ts';
 
@@ -149,18 +152,27 @@ export class RowCells<Name extends string = string> {
    * Parses an amount that is negative on the other side than the file's. With `extraDecimals`, it
    * counts in that many more decimals than the minor unit, and drops any further ones.
    */
-  signedAmount(row: FileRow, column: Name, extraDecimals = 0): bigint | undefined {
+  signedAmount(row: FileRow, column: Name, extraDecimals = 0, mark?: SideMark): bigint | undefined {
     return this.read(row, column, (cell) => {
-      const written = this.#decimal.meaning(
+      const unmarked = this.#decimal.meaning(
         amountOf(cell, this.#signs),
         (one, other) => one?.whole === other?.whole,
       );
-      if (written === undefined) throw new CellError(this.#decimal.advice);
+      if (unmarked === undefined) throw new CellError(this.#decimal.advice);
+      const written = mark === undefined ? unmarked : withSide(unmarked, mark);
       const { isMinorUnits, ledger, side } = this.form;
       const scale = (isMinorUnits ? 0 : ledger.scale) + extraDecimals;
       const decimals = written.decimals.slice(0, extraDecimals > 0 ? scale : undefined);
       return minorUnitsOf({ ...written, decimals }, scale, side);
     });
+  }
+
+  /** Parses a balance, whose side or sign stands in `sideColumn` if the file has that. */
+  balance(row: FileRow, column: Name, sideColumn: Name): bigint | undefined {
+    const mark = this.#names.has(sideColumn)
+      ? (this.read(row, sideColumn, sideMarkOf) ?? 'none')
+      : undefined;
+    return this.signedAmount(row, column, 0, mark);
   }
 
   /** Parses accrued interest, which may be unrounded. */

@@ -1,5 +1,6 @@
 // An import can't be undone, so a column that it doesn't read is ignored only if it looks harmless, or
 // if the user says so.
+import { spelledSide } from '../book/spelling.ts';
 import { FileError, shown } from '../csv/file-error.ts';
 import { comparable } from '../csv/header.ts';
 import type { CsvHeader } from '../csv/types.ts';
@@ -25,11 +26,14 @@ const FLAG =
 /** Matches a state that restricts an account. */
 const RESTRICTED =
   /^(frozen|blocked|locked|dormant|closed|deceased|garnished|pledged|gesperrt|gepfändet|冻结)$/iu;
+/** Matches such a state within a remark. */
+const RESTRICTED_WITHIN =
+  /\b(frozen|freeze|blocked|dormant|deceased|garnish|pledge|seiz|court)|sperr|pfänd|冻结/iu;
 const CURRENCIES = new Set(Intl.supportedValuesOf('currency'));
 
 /** How many cells of an unread column are of each kind. */
 interface CellCounts {
-  /** Flags, and codes of other currencies than the ledger's. */
+  /** Flags, marks for debit and credit, and codes and signs of other currencies than the ledger's. */
   codes: number;
   ones: number;
   /** Blanks and zeros. */
@@ -41,7 +45,7 @@ interface CellCounts {
 
 /**
  * Inspects the columns that an import doesn't read, and refuses the file if one seems to hold
- * contract terms. Flags and currency codes count whatever their column's name.
+ * contract terms. Flags, sides and currencies count whatever their column's name.
  */
 export class UnreadColumns {
   readonly #names: Map<number, string>;
@@ -85,14 +89,16 @@ export class UnreadColumns {
       const cell = (cells[index] ?? '').replace(this.#signs, '').trim();
       const isRate = cell.includes('0') && RATES.test(`${this.#names.get(index)}${cell}`);
       if (BLANK.test(cell) || (/^[-0.,/ %]+$/.test(cell) && !isRate)) continue;
-      if (isTerm || NUMERIC.test(cell)) this.#flagged.set(index, cells[index]!);
+      if (isTerm || NUMERIC.test(cell) || RESTRICTED_WITHIN.test(cell))
+        this.#flagged.set(index, cells[index]!);
     }
   }
 
   #count(index: number, counts: CellCounts, cell: string): void {
     if (RESTRICTED.test(cell) && !this.#flagged.has(index)) this.#flagged.set(index, cell);
     const isEmpty = BLANK.test(cell) || /^[0f-]$/i.test(cell);
-    const isCode = FLAG.test(cell) || CURRENCIES.has(cell.toUpperCase());
+    const isCurrency = CURRENCIES.has(cell.toUpperCase()) || /^\p{Sc}$/u.test(cell);
+    const isCode = FLAG.test(cell) || isCurrency || cell === '+' || spelledSide(cell) !== null;
     if (isEmpty || (isCode && cell.replace(this.#signs, '') === '')) counts.empty += 1;
     else if (!isCode && cell !== '1') counts.others += 1;
     else {
