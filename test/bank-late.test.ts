@@ -467,3 +467,17 @@ it('takes an instalment that was paid early from the last ones, so that none is 
   // The early day has saved about 1.00 of interest.
   expect([payOff, lateCharges, (await standingOf(loan)).current]).toEqual([0n, 0n, 1_01n]);
 });
+
+it.each([4, 5])(
+  'leaves the money for a second loan, due on day %i, if an early payment covers the first',
+  async (every) => {
+    const bank = await lent({ ...LATE, early: 'last' });
+    const second = await another(bank, { number: 2, every });
+    await bank.to(3);
+    await repay(bank.loan, { id: id(), amount: 1_012_00n, paysIn: true });
+    await bank.send(1_000_00n + 3_00n * BigInt(every));
+    await bank.to(7);
+    for (const loan of [bank.loan, second])
+      expect(await readSchedule(loan)).toMatchObject({ due: 0n, daysPastDue: 0, lateCharges: 0n });
+  },
+);
