@@ -13,12 +13,12 @@ import { enterVersion, needVersion } from './institution/version.ts';
 import { assertAmount, idUsed, isWithinLimits } from './loans/loan.ts';
 import { assertId } from './loans/order.ts';
 import { nextVersion, READ_AGAIN, sendAsVersion, untilBooked } from './loans/version.ts';
+import { claimOf } from './overdrafts/claim.ts';
 import { unpaidInterestOf } from './overdrafts/interest.ts';
 import { type AccountFunds, changeOf, createLender, readFunds } from './overdrafts/limit.ts';
 import { transfersToLimit } from './overdrafts/limit-cut.ts';
 import { Overdraft } from './overdrafts/overdraft.ts';
 import { assertCharted, productOf } from './overdrafts/product.ts';
-import { claimOf } from './overdrafts/write-off.ts';
 
 export interface NewOverdraft {
   /**

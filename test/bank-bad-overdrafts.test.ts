@@ -353,6 +353,44 @@ it('applies a backdated rate to an overdraft as to a credit line', async () => {
   ]);
 });
 
+it('lists a rate that a block holds up beside the interest, and books it before a write-off', async () => {
+  const bank = await bankOf([TERMS], 20);
+  const { institution, ledger } = bank;
+  const one = await bank.customer(0n, 5_000_00n);
+  await one.spend(1_000_00n);
+  const order = block({
+    id: id(),
+    accountId: one.accountId,
+    ledger,
+    sides: 'both',
+    reason: 'Court',
+  });
+  await client.transfer(order);
+  const workThrough = async (from: number, to: number) => {
+    for (let day = from; day <= to; day += 1) await bank.close(day).then(() => bank.work());
+  };
+  await workThrough(20, 31);
+  const terms = [{ ...TERMS, from: '2024-01-23', rate: '18%' }];
+  await openInstitution(client, parseCharter({ ...bank.file, terms }), { backdates: true });
+  await workThrough(32, 32);
+  expect((await dayExceptions(institution)).refused).toHaveLength(2);
+  await client.transfer(liftOf(order, { id: id() }));
+  // 2 days cost 1.00 each, and 11 days 0.50.
+  expect(await writeOffOverdraft(institution, { party: one.party, id: id() })).toMatchObject({
+    amount: 1_007_50n,
+  });
+});
+
+it('counts interest in suspense as due, also if a late runner has charged it', async () => {
+  const bank = await bankOf([{ ...TERMS, nonAccrualDays: 2 }], 26);
+  const one = await bank.customer(0n, 500_00n);
+  await bank.overdraw(one.accountId, 1_000_00n);
+  await freeze(bank, one.accountId);
+  for (let day = 26; day <= 33; day += 1) await bank.close(day);
+  await bank.work();
+  expect(await one.standing()).toMatchObject({ balance: -1_000_00n, due: 505_00n });
+});
+
 describe("an overdraft's interest makes no instalment late", () => {
   it.each([
     ['on its due day', 33],

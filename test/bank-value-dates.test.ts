@@ -198,6 +198,16 @@ describe('a credit as of an earlier day', () => {
     expect(await credit({ accountId: term.deposit.account('principal') })).toMatch(
       /^account: .* neither/,
     );
+    await bank.liveThrough(27);
+    const late = await openDeposit(institution, {
+      party: one.party,
+      number: 2,
+      product: 7,
+      amount: 1n,
+    });
+    expect(await credit({ accountId: late.deposit.account('principal') })).toMatch(
+      /^value-day: must be from 2024-01-29/,
+    );
     expect(await credit({ accountId: 5n })).toMatch(/^account: .* has no account/);
     expect(await refusal(creditAsOf(institution, { transferId: 5n }))).toBe('order_unknown');
     const plain = id();

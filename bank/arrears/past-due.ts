@@ -1,6 +1,6 @@
 import { type Account, type AccountTransfers, TransferFlag } from '../../client/index.ts';
 import { batchesOf } from '../basics/batches.ts';
-import { BorrowerCode, debitBalance } from '../basics/chart.ts';
+import { BorrowerCode, debitBalance, TransferCode } from '../basics/chart.ts';
 import type { Day } from '../basics/dates.ts';
 import { hiddenCode } from '../basics/error.ts';
 import { completeHistories, readNewestEvents, replay } from '../instalments/history.ts';
@@ -26,6 +26,8 @@ export interface PastDue {
   readonly amount: bigint;
 }
 
+/** Codes of the transfers that an overdraft's interest charge has beside its first. */
+const CHARGE_PARTS: readonly number[] = [TransferCode.suspended, TransferCode.adjustment];
 const NOT_POSTED = TransferFlag.pending | TransferFlag.voidPendingTransfer;
 /**
  * Page size of the first read of a credit line's interest charges, newest first, to find the unpaid
@@ -207,9 +209,11 @@ async function ofInterest(
       if (left === 0n || row.amount === 0n || (row.flags & NOT_POSTED) !== 0) continue;
       const unpaid = row.amount < left ? row.amount : left;
       left -= unpaid;
-      const charged = isCharge(row)
-        ? row.userData32 + 1
-        : await dayOfBooking(institution, loan.unit, row.bookedTimestamp, today);
+      const isPartOfCharge = loan instanceof Overdraft && CHARGE_PARTS.includes(row.code);
+      const charged =
+        isCharge(row) || (isPartOfCharge && row.userData32 > 0)
+          ? row.userData32 + 1
+          : await dayOfBooking(institution, loan.unit, row.bookedTimestamp, today);
       const due = dueDay(timing, indexOn(timing, charged - 1) + 1);
       if (due > today) continue;
       pastDue.days = Math.max(pastDue.days, today - due);

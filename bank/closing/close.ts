@@ -29,10 +29,10 @@ import type { Institution } from '../institution/institution.ts';
 import { createMemoAccounts } from '../loans/claim.ts';
 import { assertId } from '../loans/order.ts';
 import { untilBooked } from '../loans/version.ts';
+import { claimOf } from '../overdrafts/claim.ts';
 import { paymentOf, unpaidInterestOf } from '../overdrafts/interest.ts';
 import { endOfLimit, readFunds } from '../overdrafts/limit.ts';
 import { Overdraft } from '../overdrafts/overdraft.ts';
-import { claimOf } from '../overdrafts/write-off.ts';
 import { obstaclesOf } from './obstacles.ts';
 
 export interface AccountClosing {

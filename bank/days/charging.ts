@@ -10,6 +10,7 @@ import { chargeThrough } from '../loans/charge.ts';
 import type { Loan } from '../loans/loan.ts';
 import { unchargedOf } from '../loans/uncharged.ts';
 import { Overdraft } from '../overdrafts/overdraft.ts';
+import type { RefusedBooking } from './exceptions.ts';
 import type { RateLimiter } from './pace.ts';
 import type { StrayFilter } from './strays.ts';
 import { unpaidAmong } from './unpaid.ts';
@@ -67,7 +68,7 @@ export class DayTally {
   postings = 0;
   readonly refusals: DayEndRefusals = { count: 0, first: '' };
   /** The refusals that are not in the exception list yet, by `scannedIdOf`. */
-  readonly unstored = new Map<bigint, string>();
+  readonly unstored: RefusedBooking[] = [];
   readonly strays: StrayFilter;
 
   constructor(strays: StrayFilter) {
@@ -87,7 +88,7 @@ export class DayTally {
 
   refuse(of: Loan | Deposit | Overdraft, { message }: Error): void {
     const refusal = `${nameOf(of)}: ${message}`;
-    this.unstored.set(scannedIdOf(of), refusal);
+    this.unstored.push([scannedIdOf(of), refusal]);
     this.refusals.count += 1;
     this.refusals.first ||= refusal;
     this.refusals.named ??= [];

@@ -28,27 +28,31 @@ const UNCORRECTED_DAYS = 397;
 export function noteOfMessage(text: string): { text: string } {
   // The message names its customer, so the long id of the account can go.
   const short = text.replace(/ of account \d+/, '').replace(/[^ -~]/g, ' ');
-  return { text: short.slice(0, NOTE_CHARACTERS_MAX.text) };
+  const { text: lengthMax } = NOTE_CHARACTERS_MAX;
+  return { text: short.length > lengthMax ? `${short.slice(0, lengthMax - 3)}...` : short };
 }
 
-/** Stores the bookings that were refused on `day`: a message by the id of each one's account. */
+/** A booking that end-of-day processing could not make: the id of its account, and the message. */
+export type RefusedBooking = readonly [accountId: bigint, text: string];
+
+/** Stores the bookings that were refused on `day`. */
 export function enterRefused(
   institution: Institution,
   day: Day,
-  refused: ReadonlyMap<bigint, string>,
+  refused: readonly RefusedBooking[],
 ): Promise<void> {
-  const entries = [...refused].map(([id, text]) => ({
+  const entries = refused.map(([id, text]) => ({
     ...entryOf(TransferCode.bookingRefused, day, id),
     note: noteOfMessage(text),
   }));
   return enter(institution, day, entries);
 }
 
-/** Reads the bookings that were refused on the closed `day`: a message by the id of each one's account. */
+/** Reads the bookings that were refused on the closed `day`: the messages by the id of each account. */
 export async function refusedOn(
   { controlRecords, firstDay }: Institution,
   day: Day,
-): Promise<Map<bigint, string>> {
+): Promise<Map<bigint, Set<string>>> {
   if (day < firstDay) return new Map();
   const from = (await controlRecords.closed(day)).enteredTimestamp;
   const rows = await controlRecords.entries({
@@ -56,11 +60,11 @@ export async function refusedOn(
     from,
     notes: true,
   });
-  return new Map(
-    rows
-      .filter((row) => row.userData32 === day)
-      .map((row) => [row.userData128, row.note?.text ?? '']),
-  );
+  const refused = new Map<bigint, Set<string>>();
+  for (const { userData32, userData128: id, note } of rows)
+    if (userData32 === day)
+      refused.set(id, (refused.get(id) ?? new Set<string>()).add(note?.text ?? ''));
+  return refused;
 }
 
 /**
@@ -111,7 +115,7 @@ export async function dayExceptions(institution: Institution): Promise<DayExcept
   for (const ids of batchesOf([...listed.keys()], RECORDS_A_CHAIN))
     for (const marker of await client.lookupTransfers(ids)) listed.delete(marker.id);
   return {
-    refused: [...(await refusedOn(institution, worked)).values()],
+    refused: [...(await refusedOn(institution, worked)).values()].flatMap((texts) => [...texts]),
     uncorrected: [...listed.values()].map((row) => ({
       transferId: row.userData128,
       bookedOn: row.userData32,
@@ -130,7 +134,7 @@ async function enter(
   entries: readonly ControlEntry[],
 ): Promise<void> {
   for (const some of batchesOf(entries, RECORDS_A_CHAIN)) {
-    const digest = hash('sha256', some.map(({ userData128 }) => userData128).join());
+    const digest = hash('sha256', some.map((one) => `${one.userData128} ${one.note?.text}`).join());
     await controlRecords.enter(day, `the exceptions ${digest}`, some);
   }
 }

@@ -170,9 +170,7 @@ export class DayProgress {
 
   /** Adds the refusals so far to the exception list. */
   async storeRefusals(): Promise<void> {
-    const refused = new Map(this.#outcomes.unstored);
-    this.#outcomes.unstored.clear();
-    await enterRefused(this.#institution, this.#day, refused);
+    await enterRefused(this.#institution, this.#day, this.#outcomes.unstored.splice(0));
   }
 
   #isSaveDue(): boolean {

@@ -82,7 +82,7 @@ interface DayWork {
   readonly progress: DayProgress;
   readonly collector: LoanCollector;
   /** The previous day's refusals by account id. They are tried again, due or not. */
-  readonly retried: ReadonlyMap<bigint, string>;
+  readonly retried: ReadonlyMap<bigint, unknown>;
   /** Reports progress, after more loans or deposits are done. */
   readonly onProgress: () => void;
 }

@@ -88,7 +88,8 @@ export function chargeOf(
   return [
     { day, name, account },
     { ...head, ...userDataOf(day, next), id: derivedId(day, name, 0) },
-    others.filter((one) => one.amount > 0n),
+    // Like the first transfer they name the last day charged, from which arrears count.
+    others.filter((one) => one.amount > 0n).map((one) => ({ ...one, userData32: next.through })),
   ];
 }
 

@@ -1,9 +1,9 @@
 import type { BankState } from '../institution/institution.ts';
 import { reprice } from '../loans/reprice.ts';
+import { claimOf } from './claim.ts';
 import { principalOver } from './history.ts';
 import type { Overdraft } from './overdraft.ts';
 import { historiesThrough } from './use.ts';
-import { claimOf } from './write-off.ts';
 
 /** Applies backdated rates to an overdraft. Returns whether this call booked anything. */
 export function repriceOverdraft(overdraft: Overdraft, present: BankState): Promise<boolean> {

@@ -29,6 +29,7 @@ import { surplusOf, unpaidInterestOf } from './interest.ts';
 import { type AccountFunds, readFunds } from './limit.ts';
 import { transfersToLimit } from './limit-cut.ts';
 import { Overdraft } from './overdraft.ts';
+import { repriceOverdraft } from './reprice.ts';
 
 interface ClaimOrder {
   /** The order's name in error messages. */
@@ -60,6 +61,8 @@ export async function writeOffOverdraft(
   assertId('id', id);
   assertNote(note);
   const overdraft = await load(institution, party);
+  // A claim is never repriced, so book a backdated rate that a block has held up.
+  await repriceOverdraft(overdraft, await institution.present());
   const losses = institution.own('losses');
   const head = headOfWriteOff(overdraft, id);
   return bookOrder(
@@ -106,12 +109,6 @@ export async function recoverOverdraft(
       `amount: more than the ${institution.amountText(free)} that are free on the current account; pay it in, or recover less`,
     );
   });
-}
-
-/** Returns the written-off debt of an overdraft that is not recovered, in minor units. */
-export async function claimOf(overdraft: Overdraft): Promise<bigint> {
-  const { client } = overdraft.institution;
-  return claimIn(overdraft, await client.lookupAccounts([overdraft.account('writtenOff')])) ?? 0n;
 }
 
 /**

@@ -205,12 +205,13 @@ async function book(
 ): Promise<boolean> {
   const { today } = present;
   const [bookedOn, money] = typeof credit === 'number' ? [credit, []] : [today, [credit]];
-  if (marker.userData32 < institution.firstDay || marker.userData32 > bookedOn)
+  const deposit = savingsOf(institution, account);
+  const firstDay = deposit?.contract.firstDay ?? institution.firstDay;
+  if (marker.userData32 < firstDay || marker.userData32 > bookedOn)
     refuse(
       'value-day',
-      `must be from ${formatDay(institution.firstDay)} to the booking day ${formatDay(bookedOn)}`,
+      `must be from ${formatDay(firstDay)} to the booking day ${formatDay(bookedOn)}`,
     );
-  const deposit = savingsOf(institution, account);
   const refusal = staleDay(institution, today, WHAT, 0) ?? blockOn(WHAT, money, [account]);
   if (refusal !== null) throw refusal;
   await needVersion(institution, 4);

@@ -10,12 +10,12 @@ import { roundingOn, withBackdated } from '../interest/terms.ts';
 import { carryAfter, type DatedAmount, shiftRecords, shiftsOf } from '../interest/value-shifts.ts';
 import { chargedSoFar, isCharge } from '../loans/charged.ts';
 import { transfersOfRepricing } from '../loans/reprice.ts';
+import { claimOf } from '../overdrafts/claim.ts';
 import { OverdraftHistory, principalOver } from '../overdrafts/history.ts';
 import { bookCharges, surplusOf } from '../overdrafts/interest.ts';
 import type { Overdraft } from '../overdrafts/overdraft.ts';
 import { repriceOverdraft } from '../overdrafts/reprice.ts';
 import { historiesThrough } from '../overdrafts/use.ts';
-import { claimOf } from '../overdrafts/write-off.ts';
 
 /** The transfers that correct interest, and how much they give the customer before and as tax. */
 export interface InterestCorrection {
