@@ -47,16 +47,21 @@ export async function reverse(
 }
 
 /**
- * Reverses all transfers of a chain atomically, or none, and only once. A chain has no id of its own, so
- * pass the ids of all its transfers, in their order: the ledger can't tell if the first is missing. The result is that of the transfer that was refused, if
- * one was.
+ * Reverses all transfers of a chain atomically, or none, and only once. A chain has no id of its
+ * own, so pass the ids of all its transfers, in their order. The ledger can't tell if the first is
+ * missing. The result is that of the transfer that was refused, if one was.
  */
 export async function reverseChain(
   client: EvenkeelClient,
   ids: readonly bigint[],
 ): Promise<Reversal> {
   const members = await client.lookupTransfers(ids);
-  const isWhole = members.every((member, i) => isLinked(member) === i < ids.length - 1);
+  // The transfers of a chain have consecutive timestamps.
+  const isWhole = members.every(
+    (member, i) =>
+      isLinked(member) === i < ids.length - 1 &&
+      member.timestamp === members[0]!.timestamp + BigInt(i),
+  );
   if (members.length < Math.max(2, ids.length) || !isWhole)
     return { ok: false, status: 'not_a_chain' };
   const found = await Promise.all(ids.map((id) => whatMoved(client, id)));

@@ -231,6 +231,28 @@ it('an exchange is reversed whole, once, and only when the customer has the othe
   expect(await of(own)).toMatchObject({ debitsPosted: 111n, creditsPosted: 1_111n });
 });
 
+it('a chain over any units is reversed only with all its transfers', async () => {
+  const accounts = await openAccounts(9);
+  const chainFrom = async (first: number): Promise<bigint[]> => {
+    const legs = chain(
+      [first, first + 1, first + 2, first + 3].map((i) => ({
+        ...{ id: id(), debitAccountId: accounts[i]!, creditAccountId: accounts[i + 1]! },
+        ...{ amount: 5n, ledger: LEDGER, code: 1 },
+      })),
+    );
+    expect(isChainDone(await client.createTransfers(legs))).toBe(true);
+    return legs.map((leg) => leg.id);
+  };
+  const [one, other] = [await chainFrom(0), await chainFrom(4)];
+  for (const wrong of [
+    one.toSpliced(1, 1),
+    [one[0]!, other[3]!],
+    [one[1]!, one[0]!, ...one.slice(2)],
+  ])
+    expect(await reverseChain(client, wrong)).toEqual({ ok: false, status: 'not_a_chain' });
+  for (const ids of [one, other]) expect((await reverseChain(client, ids)).status).toBe('created');
+});
+
 it('a daily limit holds under concurrency, through changes, voided holds and a late call', async () => {
   const limits = 9_978;
   await client.createLedger({ number: limits, currency: 'EUR-LIMIT', scale: 2 });
