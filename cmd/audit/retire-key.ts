@@ -70,7 +70,7 @@ async function retire(client: EvenkeelClient, files: readonly string[], flags: C
         hint: `copy ${files[0]} over the file that audit.secretFile names there, and run this again`,
       },
     );
-  const text = `no server has a secret before generation ${generation}: destroy your other copies, and give auditors what 'evenkeel audit policy' prints`;
+  const text = `no server has a secret older than that of line ${generation + 1}: destroy your other copies, and give auditors what 'evenkeel audit policy' prints`;
   printOut(flags, { generation, ok: true }, text);
 }
 

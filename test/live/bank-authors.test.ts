@@ -92,11 +92,13 @@ test("a clerk's day: each booking and each look has an author, through a kill, a
   expect(await search(`--transfer ${paidIn.id}`)).toContain('cert:clerk Bank/Repay created');
   expect(await search('--transfer 501')).toContain('cert:clerk Bank/Repay ok');
   expect([await search('--transfer 502'), await search('--transfer 503')]).toEqual([[], []]);
+  await as('auditor', `audit prove statement ${seven} ${root}/proof`);
   const visits = await search('--customer 7');
   expect(visits).toEqual(
     expect.arrayContaining([
       'cert:payments Bank/OpenAccount ok',
       'cert:manager Bank/OpenLoan ok',
+      'cert:auditor Audit/Export begun',
       'cert:clerk Ledger/GetAccountBalance read',
       'cert:clerk Ledger/LookupAccounts read',
     ]),

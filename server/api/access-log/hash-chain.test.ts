@@ -1,6 +1,6 @@
 import { appendFileSync, rmSync, statSync, truncateSync } from 'node:fs';
 import { dirname } from 'node:path';
-import { expect, it } from 'vitest';
+import { expect, it, onTestFinished, vi } from 'vitest';
 import { ChainCheck } from './chain-check.ts';
 import { linkSchema, parseLine } from './format.ts';
 import { HashChain } from './hash-chain.ts';
@@ -45,6 +45,20 @@ it('drops nothing of a chain that can be full, and names what may be archived', 
   for (const segment of [1, 3]) rmSync(segmentPath(folder, segment));
   await add(chain);
   expect(await check()).toMatchObject({ firstLine: 5, lastLine: 9, findings: [] });
+});
+
+it('finishes a file of an archived chain with its day, also after a restart', async () => {
+  const retention = { segmentBytes: 9_000, keepBytes: 9_000, fullBytes: 90_000 };
+  const { chain, folder, open, check } = await chainOf(1, retention);
+  onTestFinished(() => void vi.useRealTimers());
+  vi.useFakeTimers({ toFake: ['Date'], now: Date.now() + 86_400_000 });
+  await add(chain);
+  await add(chain);
+  expect(await listSegments(folder)).toEqual([1, 2]);
+  vi.setSystemTime(Date.now() + 86_400_000);
+  await add(open());
+  expect(await listSegments(folder)).toEqual([1, 2, 4]);
+  expect(await check()).toMatchObject({ lastLine: 4, findings: [] });
 });
 
 it('deletes only files that are stored, and none that a verifier needs', async () => {

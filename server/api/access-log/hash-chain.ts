@@ -1,5 +1,6 @@
 import { appendFile, mkdir, readFile, rm, stat, truncate } from 'node:fs/promises';
 import { join } from 'node:path';
+import { DAY_MS } from '../../../proto/time.ts';
 import type { LogLine } from '../../core/log-line.ts';
 import { syncPathInBackground } from '../../system/files/sync-path.ts';
 import {
@@ -27,6 +28,8 @@ interface ChainEnd {
   readonly head: ChainHead;
   readonly path: string;
   readonly offset: number;
+  /** When the file was last written, in ms since 1970. Undefined for a new file. */
+  readonly writtenMs?: number;
 }
 
 /**
@@ -73,7 +76,7 @@ export class HashChain {
       await this.#truncateTorn().catch(() => {});
       throw error;
     }
-    this.#end = { head, path: at.path, offset: at.offset + bytes.length };
+    this.#end = { head, path: at.path, offset: at.offset + bytes.length, writtenMs: Date.now() };
   }
 
   async bytes(): Promise<number> {
@@ -112,7 +115,8 @@ export class HashChain {
       // A process that was killed may have written lines that are not durable yet.
       await syncPathInBackground(path);
       await this.#syncFolders();
-      return { head: headOf(segment, whole), path, offset: whole.length };
+      const { mtimeMs: writtenMs } = await stat(path);
+      return { head: headOf(segment, whole), path, offset: whole.length, writtenMs };
     }
     return { head: EMPTY_HEAD, path: segmentPath(this.#folder, 1), offset: 0 };
   }
@@ -123,12 +127,16 @@ export class HashChain {
   }
 
   /**
-   * Whether the next lines can go into the current segment file. False if it is empty or full, or
-   * if something else has changed its size. A changed file is left alone, and the next file
+   * Whether the next lines can go into the current segment file. False if it is empty, full or of an
+   * earlier day, or if something else has changed its size. A changed file is left alone, and the next file
    * continues from the last hash in memory, so that a verifier detects the change.
    */
-  async #canAppend({ path, offset }: ChainEnd): Promise<boolean> {
+  async #canAppend({ path, offset, writtenMs = 0 }: ChainEnd): Promise<boolean> {
     if (offset === 0 || offset >= this.#retention.segmentBytes) return false;
+    // Backups copy only finished files, and a quiet server would take months to fill one.
+    const isArchived = this.#retention.fullBytes !== undefined;
+    if (isArchived && Math.floor(writtenMs / DAY_MS) < Math.floor(Date.now() / DAY_MS))
+      return false;
     return (await sizeOf(path)) === offset;
   }
 

@@ -33,11 +33,21 @@ export function listedDetails(kind: SubjectKind, ids: Iterable<bigint>): string[
   );
 }
 
-export function isAbout({ detail }: RecordLine, { transfer, account, customer }: Subject): boolean {
+export function isAbout(line: RecordLine, { transfer, account, customer }: Subject): boolean {
+  const detail = line.call === 'Audit/Export' ? accountsOfExport(line.detail) : line.detail;
   if (detail === ALL_ACCOUNTS) return (account ?? customer) !== undefined;
   if (idsIn(detail, 'transfers').some((id) => id === transfer)) return true;
   if (idsIn(detail, 'accounts').some((id) => id === account || id >> 64n === customer)) return true;
   return idsIn(detail, 'customers').some((id) => id === customer);
+}
+
+/** Restates the request of an auditor's export, whose ids are in base64, as the detail of a read. */
+function accountsOfExport(request: string): string {
+  if (/"(all|ledger)":/.test(request)) return ALL_ACCOUNTS;
+  const [, id] = /"(?:account|balance)":"([\w+/=]+)"/.exec(request) ?? [];
+  return id === undefined
+    ? ''
+    : `accounts ${BigInt(`0x0${Buffer.from(id, 'base64').toString('hex')}`)}`;
 }
 
 function idsIn(detail: string, kind: SubjectKind): bigint[] {
