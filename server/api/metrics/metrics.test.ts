@@ -153,6 +153,15 @@ it('a scrape reports the server itself', async () => {
   ]);
 });
 
+it('a gauge that does not apply has no sample, and so is not 0', async () => {
+  const promotion = create(PromotionSchema, { farServerIds: [2], state: 'near', lossMs: -1n });
+  const topology = { ...FIGURES.topology, promotion, arbiter: undefined, tls: undefined };
+  const lines = (await metricsText({ ...FIGURES, topology })).split('\n');
+  expect(lines.filter((line) => /^evenkeel_(arbiter|tls|promot|far)/.test(line))).toEqual([
+    'evenkeel_far_servers 1',
+  ]);
+});
+
 it('a histogram counts each duration in all buckets from its own on', async () => {
   const name = 'evenkeel_request_duration_seconds';
   const method = 'method="Ledger/SubmitTransfers"';

@@ -431,6 +431,8 @@ export async function metricsText(sources: MetricSources): Promise<string> {
     const labelNames = label === undefined ? [] : [label];
     const options = { name, help, labelNames, registers: [registry] };
     const gauge = type === 'gauge' ? new Gauge(options) : null;
+    // A gauge without labels starts at 0, which alert rules would take for a measurement.
+    if (label === undefined) gauge?.remove({});
     const counter = type === 'counter' ? new Counter(options) : null;
     for (const [value, of] of samples(sources)) {
       const labels = label === undefined ? {} : { [label]: of };
