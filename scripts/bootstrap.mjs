@@ -16,6 +16,7 @@ import {
   renameSync,
   rmSync,
   statSync,
+  symlinkSync,
   utimesSync,
   writeFileSync,
 } from 'node:fs';
@@ -57,17 +58,44 @@ export async function bootstrap() {
     if (!(await hasPinnedNode())) {
       note('fetching the pinned Node (npm rebuild node)');
       await npm(['rebuild', 'node', '--ignore-scripts=false']);
-      if (!(await hasPinnedNode())) {
-        throw new Error(
-          `node_modules/.bin/node is not Node ${pinnedNodeVersion()} after npm rebuild`,
-        );
-      }
+      if (!(await hasPinnedNode())) await fallBackToOwnNode();
     }
     writeStamp();
     note(`dependencies ready after ${((Date.now() - startMs) / 1000).toFixed(1)} s`);
   } finally {
     release();
   }
+}
+
+/**
+ * Puts the Node that runs this script in place of the pinned one, which does not start here. Throws,
+ * with the loader's message, if this Node is too old.
+ */
+async function fallBackToOwnNode() {
+  const { output } = await capture(join(BIN, 'node'), ['--version'], process.env);
+  const problem = `the pinned Node ${pinnedNodeVersion()} does not run here (${output.trim()})`;
+  // npm puts this folder first on PATH, so a broken Node there would keep every script from starting.
+  rmSync(join(BIN, 'node'), { force: true });
+  if (!runsSources()) {
+    const library = output.includes('libatomic')
+      ? 'libatomic (the package libatomic1 on Debian and Ubuntu, libatomic on RHEL), or '
+      : '';
+    throw new Error(
+      `${problem}, and Node ${process.versions.node} is too old: install ${library}Node 24 or later`,
+    );
+  }
+  note(`${problem}; using Node ${process.versions.node} instead`);
+  for (const folder of [BIN, join(MODULES, 'node', 'bin')]) {
+    mkdirSync(folder, { recursive: true });
+    rmSync(join(folder, 'node'), { force: true });
+    symlinkSync(process.execPath, join(folder, 'node'));
+  }
+}
+
+/** Whether the Node that runs this script is supported, and runs TypeScript. */
+export function runsSources() {
+  const [major, minor] = process.versions.node.split('.').map(Number);
+  return (major >= 24 || (major === 22 && minor >= 19)) && Boolean(process.features.typescript);
 }
 
 /**

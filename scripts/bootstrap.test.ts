@@ -15,7 +15,7 @@ import {
 } from 'node:fs';
 import { hostname, tmpdir } from 'node:os';
 import { delimiter, join } from 'node:path';
-import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 
 // A project of two files and an `npm` that only pretends, so that each case takes a moment only.
 const LOCK_FILE = {
@@ -40,6 +40,7 @@ ci)
   cp package-lock.json node_modules/.package-lock.json ;;
 rebuild)
   printf '#!/bin/sh\\nif [ "$1" = --version ]; then echo v99.1.0; else echo "pinned $*"; fi\\n' >node_modules/.bin/node
+  if [ -f loader-says ]; then printf '#!/bin/sh\\ncat loader-says >&2; exit 127\\n' >node_modules/.bin/node; fi
   chmod +x node_modules/.bin/node ;;
 esac
 `;
@@ -131,6 +132,32 @@ describe('installing', () => {
     expect(existsSync(join(root, '.evenkeel-bootstrap.lock'))).toBe(false);
     rmSync(join(root, 'npm-fails'));
     expect((await bootstrap('node', 'main.ts')).code).toBe(0);
+  });
+});
+
+describe('a pinned Node that does not start', () => {
+  const LOADER = 'error while loading shared libraries: libatomic.so.1';
+  beforeEach(() => writeFileSync(join(root, 'loader-says'), LOADER));
+
+  it("is replaced by the machine's, once", async () => {
+    const first = await bootstrap('node', '--version');
+    expect(first).toMatchObject({ code: 0, stdout: `${process.version}\n` });
+    expect(first.stderr).toContain(LOADER);
+    expect(await bootstrap('node', '--version')).toMatchObject({ code: 0, stderr: '' });
+    expect(npmCalls()).toEqual(['ci', 'rebuild']);
+  });
+
+  it("says what to install if the machine's is too old, and works once that is there", async () => {
+    const asOldNode =
+      "data:text/javascript,Object.defineProperty(process.versions,'node',{value:'20.1.0'})";
+    vi.stubEnv('NODE_OPTIONS', `--import=${asOldNode}`);
+    onTestFinished(() => void vi.unstubAllEnvs());
+    const { code, stderr } = await bootstrap('node', 'main.ts');
+    expect(code).toBe(1);
+    expect(stderr).toMatch(/libatomic\.so\.1.*Node 20\.1\.0 is too old: install .*libatomic1/);
+    expect(existsSync(join(root, 'node_modules', '.bin', 'node'))).toBe(false);
+    rmSync(join(root, 'loader-says'));
+    expect(await bootstrap('node', 'main.ts')).toMatchObject({ stdout: 'pinned main.ts\n' });
   });
 });
 
