@@ -23,7 +23,7 @@ async function cert(...words: string[]) {
   const log = vi.spyOn(console, 'log').mockImplementation(() => {});
   const program = new Command().exitOverride();
   register(program);
-  const place = words[0] === 'show' ? [] : ['--dir', dir];
+  const place = ['show', 'renew'].includes(words[0]!) ? [] : ['--dir', dir];
   await program.parseAsync(['cert', ...words, ...place, '--json'], { from: 'user' });
   return JSON.parse(log.mock.lastCall![0]);
 }
@@ -46,6 +46,31 @@ it('makes a CA for ten years and others for one, from five minutes ago', async (
     ],
   });
   expect(statSync(at('ca.key')).mode & 0o777).toBe(0o600);
+});
+
+it('renews certificates with their names, or none of them', async () => {
+  await cert('ca');
+  await cert('server', 'server-1', '--host', 'fd00::1', '--host', 'one.bank', '--days', '1');
+  await cert('client', 'Ann Lee', '--days', '1');
+  const files = [at('server-1.crt'), at('Ann_Lee.crt')];
+  const shown = async (file: string) => {
+    const checks = ['--ca', at('ca.crt'), '--key', file.replace(/crt$/, 'key')];
+    const { ok, certificates } = await cert('show', file, ...checks);
+    expect(ok).toBe(true);
+    return certificates[0];
+  };
+  const before = [await shown(files[0]!), await shown(files[1]!)];
+  await expect(cert('renew', ...files, at('ca.crt'))).rejects.toThrow('is a CA');
+  await expect(cert('renew', ...files, at('none.crt'))).rejects.toThrow('none.crt');
+  expect(await shown(files[0]!)).toEqual(before[0]);
+
+  await cert('renew', ...files);
+  for (const [i, { names, goodFor, caller, validUntil }] of before.entries()) {
+    const after = await shown(files[i]!);
+    expect(after).toMatchObject({ goodFor, caller });
+    expect(after.names.toSorted()).toEqual(names.toSorted());
+    expect(Date.parse(after.validUntil) - Date.parse(validUntil)).toBeGreaterThan(363 * 86_400_000);
+  }
 });
 
 it('shows what is wrong with a pair', async () => {

@@ -1,7 +1,7 @@
 import type { Command } from 'commander';
 import { CA_DAYS, LEAF_DAYS } from '../../server/system/tls/issue.ts';
 import { addValue } from '../../tools/terminal/parse.ts';
-import { makeCa, makeClient, makeServer } from './make.ts';
+import { makeCa, makeClient, makeServer, renew } from './make.ts';
 import { showCert } from './show.ts';
 
 /** Adds `cert`, which creates and inspects TLS certificate files, without contacting a server. */
@@ -19,6 +19,15 @@ export function register(program: Command): void {
     )
     .action(makeServer);
   withCa(cert.command('client <name>')).action(makeClient);
+  cert
+    .command('renew <file...>')
+    .option('--days <n>', 'how long they are valid', `${LEAF_DAYS}`)
+    .option(
+      '--ca-dir <folder>',
+      'where ca.crt and ca.key are; by default beside the file, or in ../certs',
+    )
+    .option('--json', 'print a line of JSON for each')
+    .action(renew);
   cert
     .command('show <file>')
     .option('--ca <file>', 'also check that the first one leads to a CA of this file')

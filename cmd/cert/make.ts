@@ -1,24 +1,37 @@
 import { randomBytes } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { isIPv6 } from 'node:net';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
+import { isDeepStrictEqual } from 'node:util';
 import { isCertName } from '../../server/core/address.ts';
 import {
+  allowsUse,
+  altNames,
   type CertPair,
   commonNameProblem,
+  commonNamesOf,
   expiryOf,
+  hostsOf,
+  KeyUse,
   quoted,
   timeProblem,
   timeText,
 } from '../../server/system/tls/certificate.ts';
+import { clientNameOf } from '../../server/system/tls/client-name.ts';
 import {
   issueCa,
+  issueCert,
   issueClient,
   issueServer,
   type Validity,
   validFor,
 } from '../../server/system/tls/issue.ts';
-import { type PairFiles, readPair, writePair } from '../../server/system/tls/pem.ts';
+import {
+  type PairFiles,
+  readCertificates,
+  readPair,
+  writePair,
+} from '../../server/system/tls/pem.ts';
 import { asMisuse, MisuseError } from '../../tools/terminal/exit.ts';
 import { parseWhole } from '../../tools/terminal/parse.ts';
 import { toJson } from '../../tools/terminal/show.ts';
@@ -63,6 +76,50 @@ export async function makeClient(name: string, flags: SignedFlags): Promise<void
   await makeSigned(name, flags, (ca, validity) => issueClient(ca, name, validity));
 }
 
+/**
+ * Replaces each certificate and its key by new ones with the same names and uses. It writes nothing
+ * unless all can be renewed.
+ */
+export async function renew(
+  certFiles: readonly string[],
+  flags: Pick<SignedFlags, 'days' | 'json' | 'caDir'>,
+): Promise<void> {
+  const { fromMs, untilMs } = validityOf(flags);
+  const renewals = await Promise.all(
+    certFiles.map(async (certFile) => {
+      if (!certFile.endsWith('.crt'))
+        throw new MisuseError(`${certFile}: give a file NAME.crt, with its NAME.key beside it`);
+      const files = { certFile, keyFile: certFile.replace(/crt$/, 'key') };
+      const [old] = await asMisuse(() => readCertificates(certFile));
+      if (old.ca)
+        throw new MisuseError(`${certFile} is a CA, which is never renewed: leave it out`);
+      const ca = await readCa(flags.caDir ?? caFolderNear(certFile));
+      const subject = {
+        commonNames: commonNamesOf(old),
+        hosts: hostsOf(old),
+        uris: altNames(old, 'URI:'),
+        uses: Object.values(KeyUse).filter((use) => allowsUse(old, use)),
+      };
+      const pair = issueCert(subject, ca, {
+        fromMs,
+        untilMs: Math.min(untilMs, expiryOf(ca.chain)),
+      });
+      if (!isDeepStrictEqual(clientNameOf(pair.chain[0]), clientNameOf(old)))
+        throw new MisuseError(
+          `${certFile} has a name that only its own CA can issue: renew it there`,
+        );
+      return { pair, files };
+    }),
+  );
+  for (const { pair, files } of renewals) save(pair, files, flags);
+}
+
+/** Returns the folder of the CA for a certificate in the folder of `init`. */
+function caFolderNear(certFile: string): string {
+  const folder = dirname(certFile);
+  return existsSync(join(folder, 'ca.key')) ? folder : join(folder, '..', 'certs');
+}
+
 async function makeSigned(
   name: string,
   flags: SignedFlags,
@@ -93,7 +150,7 @@ async function readCa(folder: string): Promise<CertPair> {
   return ca;
 }
 
-function validityOf({ days }: Flags): Validity {
+function validityOf({ days }: Pick<Flags, 'days'>): Validity {
   return validFor(parseWhole('--days', days, DAYS_MAX, 1));
 }
 
@@ -116,7 +173,7 @@ function checkAbsent({ certFile, keyFile }: PairFiles, advice: string): void {
   if (there !== undefined) throw new MisuseError(`${there} is there already: ${advice}`);
 }
 
-function save(pair: CertPair, files: PairFiles, { json }: Flags): void {
+function save(pair: CertPair, files: PairFiles, { json }: Pick<Flags, 'json'>): void {
   writePair(pair, files);
   const validUntil = timeText(expiryOf(pair.chain));
   if (json) console.log(toJson({ ok: true, ...files, validUntil }));

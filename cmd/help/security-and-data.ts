@@ -25,6 +25,11 @@ export const DATA_HELP: Readonly<Record<string, HelpText>> = {
     'Create NAME.crt and NAME.key for a program or a person. Grants refer to its holder as cert:NAME.',
     'cert client cards --dir retail/certs',
   ],
+  'cert renew': [
+    'renew certificates with the same names',
+    'Replace each NAME.crt, and the NAME.key beside it, by new ones with the same names, addresses and uses.',
+    'cert renew retail/hz1-1/server.crt retail/certs/cards.crt',
+  ],
   'cert show': [
     'inspect a certificate',
     'Show the names, uses and validity of the certificates in a file. Exits with 1 if one of them is not valid now.',

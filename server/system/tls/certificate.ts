@@ -38,6 +38,20 @@ export function hasAltName(certificate: X509Certificate, name: string): boolean 
   return certificate.checkHost(name, { subject: 'never', wildcards: false }) !== undefined;
 }
 
+/**
+ * Returns the subject alternative names of one kind, such as 'DNS:'. Splitting at commas is safe,
+ * because Node quotes and escapes values that contain one.
+ */
+export function altNames({ subjectAltName }: X509Certificate, kind: string): string[] {
+  const all = subjectAltName?.split(', ') ?? [];
+  return all.filter((one) => one.startsWith(kind)).map((one) => one.slice(kind.length));
+}
+
+/** Returns the DNS names and IP addresses by which clients may dial the certificate's holder. */
+export function hostsOf(certificate: X509Certificate): string[] {
+  return [...altNames(certificate, 'DNS:'), ...altNames(certificate, 'IP Address:')];
+}
+
 export function commonNamesOf(certificate: X509Certificate): string[] {
   const { subject } = certificate.toLegacyObject() as { subject?: { CN?: string | string[] } };
   return [subject?.CN ?? []].flat();
@@ -66,6 +80,16 @@ export function serverProblem(certificate: X509Certificate, certName: string): s
   }
   if (allowsUse(certificate, KeyUse.server) && allowsUse(certificate, KeyUse.client)) return null;
   return 'is not for servers: issue one with both extended key usages, serverAuth and clientAuth';
+}
+
+/** Returns which hosts of `current` a client could no longer dial if `next` replaced it, or null. */
+export function lostHostsProblem(next: X509Certificate, current: X509Certificate): string | null {
+  const covers = (host: string): boolean =>
+    (isIP(host) === 0 ? next.checkHost(host, { subject: 'never' }) : next.checkIP(host)) !==
+    undefined;
+  const lost = hostsOf(current).filter((host) => isCertName(host) && !covers(host));
+  if (lost.length === 0) return null;
+  return `lacks ${quoted(lost.join(', '))}, which the one in use has, so clients that dial this would be locked out: issue one with all names, as 'evenkeel cert renew' does, or restart the server to drop them`;
 }
 
 /** Returns why a common name can't identify a client, or null if it can. */

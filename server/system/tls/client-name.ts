@@ -1,6 +1,6 @@
 import type { X509Certificate } from 'node:crypto';
 import { NAME_CHARS_MAX } from '../../core/limits.ts';
-import { commonNameProblem, commonNamesOf } from './certificate.ts';
+import { altNames, commonNameProblem, commonNamesOf } from './certificate.ts';
 
 /**
  * The caller name in a client certificate, or why it has none, as text that continues "the
@@ -29,15 +29,6 @@ export function clientNameOf(certificate: X509Certificate): ClientName {
   const [host] = altNames(certificate, 'DNS:');
   if (host !== undefined) return checked('dns', host.toLowerCase(), 'first DNS name');
   return { problem: 'has no common name, URI or DNS name: issue one with one of them' };
-}
-
-/**
- * Returns the subject alternative names of one kind, such as 'DNS:'. Splitting at commas is safe,
- * because Node quotes and escapes values that contain one.
- */
-function altNames({ subjectAltName }: X509Certificate, kind: string): string[] {
-  const all = subjectAltName?.split(', ') ?? [];
-  return all.filter((one) => one.startsWith(kind)).map((one) => one.slice(kind.length));
 }
 
 function checked(prefix: string, text: string, field: string): ClientName {

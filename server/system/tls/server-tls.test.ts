@@ -84,6 +84,31 @@ it('takes no chain that is cut off between two certificates', async () => {
   expect(tls.credentials).not.toBe(credentials);
 });
 
+it('takes no certificate that drops a host, until the one in use has expired', async () => {
+  const write = (days: number, ...hosts: string[]) =>
+    pki.writePair('server-1', issueServer(pki.ca, ['server-1', ...hosts], validFor(days)));
+  write(1, 'a.bank.example', '10.0.0.1', 'fd00::1');
+  const tls = await ServerTls.open(options);
+  const { credentials } = tls;
+  write(9, '10.0.0.1');
+  await tls.reload();
+  expect(tls.credentials).toBe(credentials);
+  expect(tls.state.filesProblem).toMatch(/lacks "a.bank.example, FD00:0:0:0:0:0:0:1".*cert renew/);
+  expect((await ServerTls.open(options)).state.filesProblem).toBe('');
+
+  write(1, '*.bank.example', 'fd00::1', '10.0.0.1', '10.0.0.2');
+  await tls.reload();
+  expect(tls.state.filesProblem).toBe('');
+
+  write(9);
+  await tls.reload();
+  expect(tls.state.filesProblem).toContain('10.0.0.2');
+  vi.useFakeTimers({ toFake: ['Date'], now: Date.now() + 2 * 86_400_000 });
+  await tls.reload();
+  expect(tls.state.filesProblem).toBe('');
+  expect(tls.credentials.pair.chain[0].subjectAltName).toBe('DNS:server-1');
+});
+
 it('takes a pair only while it is valid', async () => {
   const tls = await ServerTls.open(options);
   const { credentials } = tls;

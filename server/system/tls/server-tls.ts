@@ -1,6 +1,13 @@
 import { DAY_MS } from '../../../proto/time.ts';
 import type { LogLine } from '../../core/log-line.ts';
-import { badCertificate, type CertPair, expiryOf, timeProblem, timeText } from './certificate.ts';
+import {
+  badCertificate,
+  type CertPair,
+  expiryOf,
+  lostHostsProblem,
+  timeProblem,
+  timeText,
+} from './certificate.ts';
 import {
   credentialsOf,
   readTrust,
@@ -126,7 +133,7 @@ export class ServerTls {
     const trust = await readTrust(this.#options);
     try {
       const next = this.#with(await readPair(certFile, keyFile), trust);
-      const problem = timeProblem(next.path, Date.now());
+      const problem = timeProblem(next.path, Date.now()) ?? this.#lockOutProblem(next);
       if (problem !== null) throw badCertificate(`${certFile}: the certificate ${problem}`);
       this.#use(next);
     } catch (error) {
@@ -135,6 +142,15 @@ export class ServerTls {
       if (trust.servers.pathOf(pair.chain, Date.now()) !== null) this.#use(this.#with(pair, trust));
       throw error;
     }
+  }
+
+  /** Returns why `next` would lock out clients that can connect now, or null. */
+  #lockOutProblem({ pair, trust }: TlsCredentials): string | null {
+    const { chain } = this.#credentials.pair;
+    const path = trust.servers.pathOf(chain, Date.now());
+    // Once the certificate in use is expired or untrusted, any valid one is better.
+    if (path === null || timeProblem(path, Date.now()) !== null) return null;
+    return lostHostsProblem(pair.chain[0], chain[0]);
   }
 
   #with(pair: CertPair, trust: TlsTrust): TlsCredentials {
