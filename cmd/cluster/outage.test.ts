@@ -25,3 +25,16 @@ test('a majority is no outage', () => {
   expect(outageText(answersOf(3, [1, 3]))).toBeNull();
   expect(outageText(answersOf(1, [1]))).toBeNull();
 });
+
+test('through a forwarded port, the leaders that the server knows decide', () => {
+  const servers = [1, 2, 3].map((id) => ({ id, address: `inside-${id}:1` }));
+  const forwarded = (leaderServerId: number): TopologyResult[] => [
+    {
+      address: 'localhost:1',
+      topology: { serverId: 1, servers, units: [{ leaderServerId }] } as unknown as Topology,
+    },
+    ...servers.map(({ address }) => ({ address, error: 'no such name' })),
+  ];
+  expect(outageText(forwarded(2))).toBeNull();
+  expect(outageText(forwarded(0))).toMatch(/^most servers are gone/);
+});

@@ -1,4 +1,4 @@
-import { ClientError } from '../../client/index.ts';
+import { ClientError, type Topology } from '../../client/index.ts';
 import { type TopologyResult, topologiesOf } from '../../tools/health/topology-result.ts';
 import { FailedError } from '../../tools/terminal/exit.ts';
 import { addressesOf } from './addresses.ts';
@@ -14,6 +14,8 @@ export function outageText(results: readonly TopologyResult[]): string | null {
   const views = topologiesOf(results);
   if (views.length === 0)
     return `no server answers at ${results.map(({ address }) => address).join(', ')}`;
+  if (forwardedView(results)?.units.every(({ leaderServerId }) => leaderServerId !== 0))
+    return null;
   // Count by id, because one server may have been queried at 2 addresses.
   const members = new Set(views.flatMap(({ servers }) => servers.map(({ id }) => id)));
   const gone = [...members].filter((id) => !views.some(({ serverId }) => serverId === id));
@@ -22,6 +24,17 @@ export function outageText(results: readonly TopologyResult[]): string | null {
   const share = left === gone.length ? 'half of the' : 'most';
   const count = `only ${left} of ${members.size} ${left === 1 ? 'answers' : 'answer'}`;
   return `${share} servers are gone: ${count}, and a unit needs a majority of its replicas (no answer from server ${gone.join(', ')})`;
+}
+
+/**
+ * Returns the view of a server that answers at a forwarded port, but not at its own address. The
+ * silence of the other members then says nothing about them.
+ */
+export function forwardedView(results: readonly TopologyResult[]): Topology | undefined {
+  return topologiesOf(results).find(({ servers, serverId }) => {
+    const own = servers.find(({ id }) => id === serverId)?.address;
+    return results.some((result) => result.address === own && 'error' in result);
+  });
 }
 
 /**

@@ -26,7 +26,7 @@ import { archiveLines } from './archive-text.ts';
 import { withServers } from './connect.ts';
 import { forecastLines } from './forecast-text.ts';
 import { layoutLines, layoutReport, spareLines } from './layout-text.ts';
-import { outageText } from './outage.ts';
+import { forwardedView, outageText } from './outage.ts';
 import { NoServerError, OUTAGE_HINT } from './probe.ts';
 import { failureTexts, queryAll } from './query-servers.ts';
 import type { ServersFlags } from './servers-flags.ts';
@@ -144,6 +144,7 @@ export function statusText(results: readonly TopologyResult[]): string {
   const notes = [
     ...(layout?.warnings ?? []),
     ...topologies.flatMap(snapshotTexts),
+    forwardedText(results),
     upgradeText(topologies),
     aheadText(topologies),
     ...tlsWarnings(topologies),
@@ -171,6 +172,12 @@ export function statusText(results: readonly TopologyResult[]): string {
     ...notes.map((text) => coloured('yellow', text)),
     ...faults.map((text) => coloured('red', text)),
   ].join('\n');
+}
+
+function forwardedText(results: readonly TopologyResult[]): string | null {
+  const view = forwardedView(results);
+  if (view === undefined) return null;
+  return `server ${view.serverId} answers here, but not at its own address, as through a forwarded port: servers that don't answer below may well be up, so run status where the cluster's addresses can be reached`;
 }
 
 function predecessorsOf(views: readonly Topology[]): NonNullable<Topology['promotion']>['formers'] {
