@@ -1,4 +1,3 @@
-import { resolver } from '../../proto/resolver.ts';
 import { inspectServer } from '../../server/node/process/inspect-server.ts';
 import { namedServers } from '../../server/node/process/members.ts';
 import { loadConfig, type ServerConfig } from '../../server/system/config/config.ts';
@@ -11,12 +10,11 @@ import { bankFindings, exposureFindings, settingFindings } from './exposure.ts';
 import { fileFindings } from './files.ts';
 import { bareMessage, type DoctorFinding, fail, ok, warn } from './finding.ts';
 import { forecastFindings } from './forecast.ts';
+import { nameFindings } from './names.ts';
 import { openFilesFinding, openFilesMax } from './open-files.ts';
 import { portFindings } from './ports.ts';
 import { responsesOf } from './responses.ts';
 import { serverFindings, versionFindings } from './servers.ts';
-
-const DNS_HINT = 'see docs/operate/troubleshoot.md#dns-is-slow-or-fails';
 
 /**
  * Runs all checks of `evenkeel doctor` for one server's configuration, which is loaded as the
@@ -61,6 +59,7 @@ export async function runDoctor(
   const rows = [here, ...members.filter((row) => row !== self || !isDirect)];
   const visits = await Promise.all(rows.map((row) => inspectServer(row, config.server, tls)));
   const [own, ...others] = visits;
+  const peers = members.filter((row) => row !== self);
   const forecast = responsesOf(config, [own!])[0]?.topology.forecast;
   const unknown = 'how long disk and memory last is known only while this server runs this release';
   return [
@@ -70,7 +69,7 @@ export async function runDoctor(
     ...exposureFindings(config, visits),
     ...bankFindings(config, visits),
     ...serverFindings(config, keys, own!, others),
-    ...resolver.problems().map((problem) => warn('names', problem, DNS_HINT)),
+    ...(await nameFindings([here, ...peers].flatMap((row) => [row.address, row.peerAddress]))),
     ...versionFindings(config, visits),
     ...clockFindings(config, visits),
   ];
