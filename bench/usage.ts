@@ -1,13 +1,18 @@
 import { readdirSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import type { LocalCluster } from '../live/cluster/local-cluster.ts';
-import { procStat } from '../live/faults/proc-stat.ts';
+import { HAS_PROC, procStat, psColumn } from '../live/faults/proc-stat.ts';
 
 /** Linux reports a process's CPU time in ticks of 10 ms. */
 export const TICKS_PER_SECOND = 100;
 
 /** Returns the CPU seconds, user and system, that a process has used. */
 export function cpuSeconds(pid: number): number {
+  if (!HAS_PROC) {
+    // ps prints [hours:]minutes:seconds.
+    const parts = psColumn(pid, 'time').split(':');
+    return parts.reduce((seconds, part) => seconds * 60 + Number(part), 0);
+  }
   // `fields` starts at field 3 of /proc/PID/stat. Fields 14 and 15 are user and system time.
   const fields = procStat(pid);
   return (Number(fields[11]) + Number(fields[12])) / TICKS_PER_SECOND;
@@ -32,6 +37,7 @@ export function threadCpuMs(): number {
 /** Returns a process's resident memory in MiB, or 0 if it has exited. */
 export function residentMib(pid: number): number {
   try {
+    if (!HAS_PROC) return Number(psColumn(pid, 'rss')) / 1_024;
     const status = readFileSync(`/proc/${pid}/status`, 'utf8');
     return Number(/VmRSS:\s+(\d+) kB/.exec(status)?.[1] ?? 0) / 1_024;
   } catch {

@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { LocalCluster } from '../cluster/local-cluster.ts';
-import { procStat } from './proc-stat.ts';
+import { HAS_PROC, procStat, psColumn } from './proc-stat.ts';
 
 /** Timeout for a process to show as stopped after SIGSTOP, which can lag on a busy machine. */
 const PAUSE_MS_MAX = 1_000;
@@ -44,7 +44,7 @@ export async function pauseProcess(cluster: LocalCluster, id: number): Promise<b
 
 function isStopped(pid: number): boolean {
   try {
-    return procStat(pid)[0] === 'T';
+    return (HAS_PROC ? procStat(pid) : psColumn(pid, 'state'))[0] === 'T';
   } catch {
     return false; // The process has just ended.
   }
