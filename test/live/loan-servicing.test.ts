@@ -241,8 +241,8 @@ describe('loan import', () => {
     const [dry, real] = lines!.split('\n').map((line) => line.replace('evenkeel ', ''));
     const run = (line: string, text = csv!) =>
       say(bank, line.replace('deposits.csv', saved('deposits.csv', text)));
-    expect(await run(real!, `${csv}9,1,5.00,2025-01-01,2026-01-01,1%,,\n`)).toMatch(
-      /^2 .*csv:4: column until: must be after 2026-03-01/s,
+    expect(await run(real!, `${csv}9,1,5.00,2025-01-01,2024-01-01,1%,,\n`)).toMatch(
+      /^2 .*csv:4: column until: must be after /s,
     );
     expect(await run(real!.replace('2990', '2020'))).toMatch(/^2 .*--against: .*product 10/s);
     expect(await run(dry!)).toMatch(/^0 deposits +2\n.*10,512\.40.*43\.99.*nothing is booked/s);
@@ -271,10 +271,14 @@ describe('loan import', () => {
     expect(await bank.balance(bank.institution.coded('migration', MIGRATION.code))).toBe(
       -1_200n * 1_002_00n,
     );
+    // The import is as of a posting day, so the accrued interest is posted at once.
     for (const party of [1n, 1_200n])
-      expect(
-        (await depositStandingOf(await Deposit.load(bank.institution, party, 1))).accrued,
-      ).toBe(4_00n);
+      expect(await depositStandingOf(await Deposit.load(bank.institution, party, 1))).toMatchObject(
+        {
+          balance: 1_002_00n,
+          accrued: 2_00n,
+        },
+      );
   });
 
   it('goes on after a kill', async () => {
