@@ -4,7 +4,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { parse } from 'csv-parse/sync';
 import { expect, onTestFinished, test } from 'vitest';
 import { bankDemoOn } from '../../bench/bank/demo.ts';
-import { startCluster } from './support/cluster.ts';
+import { connect, startCluster } from './support/cluster.ts';
 import { Command } from './support/command.ts';
 import { tempFolder } from './support/defer.ts';
 
@@ -107,8 +107,6 @@ test("the demo bank's working papers tie to its balance sheet to the cent", {
   ).toMatchObject([{ name: '', label_unverified: `'${FORMULA}` }]);
   expect(table('all/transfers').map(({ code }) => code)).toContain('9004');
 
-  expect(table('all/trial-balance')[0]!.currency_unverified).toMatch(/^[A-Z]{3}$/);
-
   await run('day close 2023-07-14 --cut-only');
   await run('audit export early');
   const early = await run('audit verify early --policy policy.txt --to 2023-07-14');
@@ -161,4 +159,15 @@ test("a customer's balance is that of the moment, and not of the next seal", asy
   ])
     await run(`audit verify totals --policy policy.txt ${wrong}`, 2);
   await run('audit verify totals --csv unsigned', 2);
+});
+
+test('the papers name the currency of a ledger with a name of its own', async () => {
+  const { cluster, run, save, table } = await startAudit();
+  const client = connect(onTestFinished, cluster.addresses);
+  await client.createLedger({ number: 7_001, currency: 'retail', scale: 2, currencyCode: 'CHF' });
+  await client.createAccounts([{ id: 1n, ledger: 7_001, code: 1 }]);
+  await run('audit export books');
+  await save('audit labels', 'labels.jsonl');
+  await run('audit verify books --policy policy.txt --labels labels.jsonl --csv papers');
+  expect(table('papers/accounts')).toMatchObject([{ currency_unverified: 'CHF' }]);
 });
