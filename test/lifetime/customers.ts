@@ -152,9 +152,11 @@ export class Customers {
   async #place(order: Order, goesOn?: () => boolean): Promise<void> {
     this.#unanswered = order;
     const wasBlocked = this.blocked.has(order.payer!);
+    const wasUpgraded = this.institution.version >= 4;
     const status = await this.#untilAnswered(order, goesOn);
     if (status === null) return;
     this.#unanswered = null;
+    if (order.needsUpgrade && status === 'release_too_old' && !wasUpgraded) return;
     if (order.refusal !== undefined) {
       if (status !== order.refusal && status !== 'id_already_failed')
         throw new Error(`${order.what} got ${status} in place of ${order.refusal}`);

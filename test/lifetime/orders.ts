@@ -11,6 +11,8 @@ export interface Order {
   readonly payer?: bigint;
   /** By the model it must get this status, and book nothing. */
   readonly refusal?: string;
+  /** Whether it needs this release's cluster version, and is refused before the upgrade has ended. */
+  readonly needsUpgrade?: boolean;
   readonly text?: string | undefined;
   /** Gives the status. */
   readonly send: () => Promise<string>;

@@ -62,7 +62,7 @@ function setLimit(customers: Customers, spender: Spender, limit: bigint): Order 
   const order = bankOrder(`a limit for ${spender.party}`, asked.id, send, () => {
     spender.limit = limit;
   });
-  return limit < -spender.balance ? { ...order, refusal: 'over_limit' } : order;
+  return { ...order, needsUpgrade: limit < spender.limit && limit < -spender.balance };
 }
 
 function spend(customers: Customers, spender: Spender, amount: bigint): Order {
