@@ -82,7 +82,11 @@ async function keysOf(
   const calls = new AuditCalls(new UserCalls(clientCredentials(flags)));
   const ask = ({ id, address }: ClusterServer) =>
     calls.keys(address).catch((cause: Error) => {
-      throw new FailedError(`server ${id} does not tell its keys: ${cause.message}`, { cause });
+      throw new FailedError(`server ${id} does not tell its keys: ${cause.message}`, {
+        code: 'server_silent',
+        hint: 'start or replace it, since every server must drop the secret, and run this again',
+        cause,
+      });
     });
   return Promise.all(servers.map(ask)).finally(() => calls.close());
 }

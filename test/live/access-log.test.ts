@@ -101,9 +101,10 @@ async function startBank(ledger: number) {
   return newBank(client, ledger);
 }
 
+/** Returns a name's lines, without those that list an order's transfers. */
 async function linesOf(name: string, chain: 'calls' | 'refusals' = 'calls'): Promise<string[]> {
   return (await stored(dataOf(1), chain))
-    .filter(({ who }) => who === name)
+    .filter(({ who, detail }) => who === name && !detail.startsWith('transfers '))
     .map(({ call, detail, outcome }) => `${call} ${detail} ${outcome}`);
 }
 
@@ -131,6 +132,7 @@ test("a lender's decisions are logged without amounts or text, in its share", BU
     ...both('OpenLoan', { product: 1 }),
     ...both('SetLimit', { id: '1' }),
     ...both('Correct', { id: '2', kind: 'CORRECTION_KIND_DRAW', day: '2024-01-01' }),
+    ...both('Draw', { id: '3' }),
     ...both('WriteOff', { id: '4' }),
     ...both('SetLimit', { id: '5' }, 'written_off'),
     ...both('WriteOff', { id: '?' }, 'invalid_argument'),
@@ -149,7 +151,8 @@ test("a lender's decisions are logged without amounts or text, in its share", BU
   await expect(again()).rejects.toThrow('cert:loans has used its share');
   await lender.call(method.repay, { ...loan, id: '6', amount: '1', payIn: true });
   await cluster.revoke('cert:loans', 'lender');
-  expect(await linesOf('cert:loans')).toHaveLength(logged.length + 2);
+  const decisions = (await linesOf('cert:loans')).filter((line) => !line.startsWith('Bank/Repay'));
+  expect(decisions).toHaveLength(logged.length + 2);
 });
 
 test('the same decisions are logged when the library books them', BUDGET, async () => {

@@ -34,6 +34,8 @@ const NOTHING = '99';
 const ARGUMENTS: Readonly<Record<string, string>> = {
   'access grant': 'cert:cards reader',
   'access revoke': 'cert:cards reader',
+  'access revoke-name': 'cert:cards',
+  'account credit': '99 1 --value-day 2024-01-01',
   'member add': '2 --zone hz1 --address 127.0.0.1:1 --peer-address 127.0.0.1:2',
   'unit move': '99 --from 98 --to 99',
   'unit keepers': '98 99',
