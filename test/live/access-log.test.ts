@@ -144,7 +144,7 @@ test("a lender's decisions are logged without amounts or text, in its share", BU
   const spy = vi.spyOn(LogQuotas.prototype, 'add');
   onTestFinished(() => spy.mockRestore());
   spy.mockImplementation(function (this: LogQuotas, name, bytes) {
-    add.call(this, name, name === 'cert:loans' ? 2 ** 28 : bytes);
+    add.call(this, name, name === 'cert:loans' ? 2 ** 29 : bytes);
   });
   const again = () => lender.call(method.writeOff, { ...loan, id: '4', note });
   await again();
