@@ -100,14 +100,17 @@ export class LoanCollector {
   /**
    * Queues loans in arrears for collection. `accounts` are the off-balance-sheet accounts of one
    * unit that track each loan's overdue amount. A loan is queued if its current account has money,
-   * its product has late-payment rules, or another instalment is due the next day.
+   * another instalment is due the next day, or its product has rules that act on arrears: late
+   * charges, or prepayments that cover them.
    */
   async addArrears(accounts: readonly Account[]): Promise<void> {
     const loans = this.#inArrears(accounts);
     const funded = new Set(loans.length === 0 ? [] : await withFunds(loans));
     for (const loan of funded) this.#funded.add(loan.account('principal'));
     const strict = new Set(
-      this.#present.terms.flatMap(({ product, late }) => (late ? product : [])),
+      this.#present.terms.flatMap(({ product, late, early }) =>
+        late || early === 'last' ? product : [],
+      ),
     );
     for (const loan of loans) {
       const { product, instalments } = loan.contract;
