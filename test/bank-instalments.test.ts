@@ -502,8 +502,8 @@ it("quotes a credit line's pay-off amount for a later day", async () => {
 
 it('is refused by a release that does not know the version of its books', async () => {
   const { institution } = await bankWith();
-  const entry = { code: TransferCode.version, page: 0, userData32: 4, userData128: 0n };
-  await institution.controlRecords.enter(0, 'version 4', [entry]);
+  const entry = { code: TransferCode.version, page: 0, userData32: 5, userData128: 0n };
+  await institution.controlRecords.enter(0, 'version 5', [entry]);
   expect(await refusal(institution.present())).toBe('release_too_old');
   expect(await refusal(Institution.load(client, institution.ledger))).toBe('release_too_old');
 });

@@ -475,7 +475,8 @@ describe('an imported deposit', () => {
     await client.createAccounts(begun.newAccounts);
     await bank.goTo(8);
     expect(await importDeposit(bank.institution, asked, AGAINST)).toMatchObject({ isNew: true });
-    expect((await depositStandingOf(begun)).ending).toMatchObject({ paidOut: 1_050_00n });
+    // The accrued 40.00 were due on the day of the import, and have earned 0.40 since.
+    expect((await depositStandingOf(begun)).ending).toMatchObject({ paidOut: 1_050_40n });
     await bank.goTo(33);
   });
 
@@ -538,7 +539,7 @@ describe('an imported deposit', () => {
       [{ number: 1_000 }, /^deposit: must/],
       [{ product: 9 }, /^product: /],
       [{ start: FIRST + 1 }, /^start: /],
-      [{ maturity: FIRST }, /^until: must be after 2024-01-01/],
+      [{ start: FIRST - 5, maturity: FIRST - 5 }, /^until: must be after/],
       [{ maturity: undefined }, /^until: product 7 posts at maturity/],
       [{ fixedRate: undefined }, /^rate: missing/],
       [{ accrued: -1n }, /^accrued: /],

@@ -112,7 +112,8 @@ test("the demo bank's working papers tie to its balance sheet to the cent", {
   const early = await run('audit verify early --policy policy.txt --to 2023-07-14');
   expect(early.stdout).toContain('[interest_unbooked]');
   const others = '--other-since books/epochs/checkpoint';
-  await run('audit export later --since books/epochs/checkpoint --from 2023-07-13');
+  const [, epoch] = readFileSync(join(root, 'books/epochs/checkpoint'), 'utf8').split('\n');
+  await run(`audit export later --since books/epochs/checkpoint --from ${epoch}`);
   const asked = '--expect all --asked 2023-07-01';
   const first = await run(`audit verify later --policy policy.txt ${asked} ${others}`, 1);
   expect(first.stdout).toMatch(/are still the first of.*\[period_short\]/s);

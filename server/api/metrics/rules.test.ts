@@ -439,6 +439,19 @@ const SCENES: Readonly<Record<string, readonly Scene[]>> = {
     },
     { what: 'a sound log', series: { [`evenkeel_access_log_failing{${a}}`]: '0' }, sounds: [] },
   ],
+  EvenkeelAccessLogFillsUp: [
+    {
+      what: 'little room',
+      series: { [`evenkeel_access_log_used_ratio{${a}}`]: '0.8' },
+      sounds: [
+        [
+          { ...AT_A, ...TICKET },
+          'The access log of a is filling up: run the backup with --access-log',
+        ],
+      ],
+    },
+    { what: 'room', series: { [`evenkeel_access_log_used_ratio{${a}}`]: '0.7' }, sounds: [] },
+  ],
   EvenkeelSecuritySettingsDiffer: [
     {
       what: 'another administrator on one server',
@@ -465,19 +478,6 @@ const SCENES: Readonly<Record<string, readonly Scene[]>> = {
       },
       sounds: [],
     },
-  ],
-  EvenkeelAccessLogFillsUp: [
-    {
-      what: 'little room',
-      series: { [`evenkeel_access_log_used_ratio{${a}}`]: '0.8' },
-      sounds: [
-        [
-          { ...AT_A, ...TICKET },
-          'The access log of a is filling up: run the backup with --access-log',
-        ],
-      ],
-    },
-    { what: 'room', series: { [`evenkeel_access_log_used_ratio{${a}}`]: '0.7' }, sounds: [] },
   ],
   EvenkeelServerAiling: [
     {
