@@ -545,7 +545,9 @@ it('keeps the books equal to the schedule and the income to the interest, whatev
             fee: () => chargeFee(loan, { id: id(), amount: 1n + amount / 100n }),
           }[kind](),
         );
-        expect(['done', 'repayment_unknown']).toContain(outcome);
+        // A reversal also takes back what the repayment left over, which a fee may have used since.
+        const refusals = kind === 'reverse' ? ['repayment_unknown', 'insufficient_funds'] : [];
+        expect(['done', ...refusals]).toContain(outcome);
         const { schedule, fees, interest, principal } = await standingOf(loan);
         expect(schedule!.owed).toMatchObject({ fees, interest, principal });
       }
