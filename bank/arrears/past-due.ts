@@ -26,7 +26,10 @@ export interface PastDue {
   readonly amount: bigint;
 }
 
-/** Codes of the transfers that an overdraft's interest charge has beside its first. */
+/**
+ * Codes of the further transfers of an overdraft's interest charge. They have its last day in
+ * `userData32`, which is 0 in other transfers with these codes.
+ */
 const CHARGE_PARTS: readonly number[] = [TransferCode.suspended, TransferCode.adjustment];
 const NOT_POSTED = TransferFlag.pending | TransferFlag.voidPendingTransfer;
 /**

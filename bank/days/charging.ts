@@ -67,7 +67,7 @@ export class DayTally {
   charges = 0;
   postings = 0;
   readonly refusals: DayEndRefusals = { count: 0, first: '' };
-  /** The refusals that are not in the exception list yet, by `scannedIdOf`. */
+  /** The refusals that are not in the exception list yet. */
   readonly unstored: RefusedBooking[] = [];
   readonly strays: StrayFilter;
 

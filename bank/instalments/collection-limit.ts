@@ -16,25 +16,34 @@ import { accountIn, amortizationOn, type LoanState } from './loan-state.ts';
  * Undefined means no limit.
  */
 export async function collectionLimit(state: LoanState, day: Day): Promise<bigint | undefined> {
-  return (await limitWhilePrepaid(state)) ?? limitOfLateCharges(state, day);
+  const limits = [await limitWhilePrepaid(state), await limitOfLateCharges(state, day)];
+  const given = limits.filter((limit) => limit !== undefined);
+  return given.length === 0 ? undefined : given.reduce(min);
 }
 
 /**
- * If the loan has prepaid its last instalments, returns a limit that leaves the borrower's other loans
- * what falls due on them before this loan's next instalment, as far as the prepayments can make up for it.
+ * Returns a limit for a loan whose prepayments can cover what is due. The loan then leaves the money
+ * that the borrower's other loans need before its next due day. If 700 are due and prepaid, another
+ * loan needs 100, and the account has 300, it collects 200.
  */
 async function limitWhilePrepaid(state: LoanState): Promise<bigint | undefined> {
   if (state.history.agreement.early !== 'last') return undefined;
   const own = amortizationOn(state, state.today);
-  const covered = min(own.due, own.schedule.prepaid.principal);
+  const covered = min(own.due, reclaimableOf(own));
   if (covered === 0n) return undefined;
   const needs = (await otherLoansOf(state)).map((other) => {
-    const dueNow = priorDebtOf(other);
-    const sooner = comingInstalments(other, state.today).filter(({ due }) => due < own.nextDue);
-    return dueNow + sum(sooner.map(({ unpaid }) => unpaid));
+    const [dueNow, prepaid] = [priorDebtOf(other), reclaimableOf(other)];
+    const sooner = advanceToEnd(other, state.today).filter(({ due }) => due < own.nextDue);
+    return max(0n, dueNow + sum(sooner.map(({ unpaid }) => unpaid)) - prepaid);
   });
   if (sum(needs) === 0n) return undefined;
   return max(priorDebtOf(own) - covered, availableOf(accountIn(state, 'current')!) - sum(needs));
+}
+
+/** Returns the prepaid principal that would cover an overdue instalment, under the rules in force. */
+function reclaimableOf({ rules, schedule }: Amortization): bigint {
+  const applies = rules.prepaymentsReclaimed && schedule.agreement.early === 'last';
+  return applies ? schedule.prepaid.principal : 0n;
 }
 
 /** Returns a limit with which paying late charges leaves enough for the instalments of the borrower's other loans. */
@@ -63,8 +72,8 @@ async function otherLoansOf(state: LoanState): Promise<Amortization[]> {
   return others;
 }
 
-/** Returns the unpaid instalments that fall due after `today`, in order. It advances `amortization` to its end. */
-function comingInstalments(amortization: Amortization, today: Day): { due: Day; unpaid: bigint }[] {
+/** Advances a loan to its end, and returns the unpaid instalments that fall due after `today`, in order. */
+function advanceToEnd(amortization: Amortization, today: Day): { due: Day; unpaid: bigint }[] {
   if (amortization.payOff === amortization.owed.fees) return [];
   return amortization
     .finish()
@@ -86,7 +95,7 @@ function surplusOf(available: bigint, amortizations: readonly Amortization[], to
   const later: { due: Day; unpaid: bigint }[] = [];
   for (const amortization of amortizations) {
     left -= priorDebtOf(amortization);
-    const [next, ...rest] = comingInstalments(amortization, today);
+    const [next, ...rest] = advanceToEnd(amortization, today);
     left -= next?.unpaid ?? 0n;
     later.push(...rest);
   }

@@ -48,12 +48,12 @@ export function balanceLines(
   const stop =
     ((of.flags ?? 0) & AccountFlag.debitsBlocked && 'debits are blocked') ||
     ((of.flags ?? 0) & AccountFlag.closed && 'the account is closed');
-  const lent =
+  const limitRemark =
     own.limit > 0n ? 'which is among the credits' : 'the credits include a limit that has ended';
   return [
     `  debits   posted ${amount(of.debitsPosted)}, pending ${amount(of.debitsPending)}`,
     `  credits  posted ${amount(of.creditsPosted)}, pending ${amount(of.creditsPending)}`,
-    `  balance  ${balanceText(own, amount, [isLent ? lent : 'credits - debits'])}`,
+    `  balance  ${balanceText(own, amount, [isLent ? limitRemark : 'credits - debits'])}`,
     ...(stop || isLent || of.debitsPending > 0n
       ? [`  available ${amount(availableOf(of))} (${stop || 'less holds and blocked amounts'})`]
       : []),
