@@ -120,7 +120,7 @@ describe('a column that is not read', () => {
   it('is only reported if it describes the borrower, or is empty', async () => {
     const { notes } = await withCells(
       'Name,branch,loan_id,Date of birth,city,currency,penalty',
-      'Ann Lee,12,884213,1980-05-01,Bern,EUR,0.00',
+      'Ann Lee,12,884213,1980-05-01,Courtenay,EUR,0.00',
     );
     expect(notes).toEqual([expect.stringMatching(/not read: "Name", .*"penalty"$/)]);
   });

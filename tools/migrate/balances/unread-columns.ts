@@ -28,7 +28,7 @@ const RESTRICTED =
   /^(frozen|blocked|locked|dormant|closed|deceased|garnished|pledged|gesperrt|gepfändet|冻结)$/iu;
 /** Matches such a state within a remark. */
 const RESTRICTED_WITHIN =
-  /\b(frozen|freeze|blocked|dormant|deceased|garnish|pledge|seiz|court)|sperr|pfänd|冻结/iu;
+  /\b(frozen|blocked|dormant|deceased|garnish(ed|ment)|pledged|seized|seizure)\b|gesperrt|gepfändet|pfändung|冻结/iu;
 const CURRENCIES = new Set(Intl.supportedValuesOf('currency'));
 
 /** How many cells of an unread column are of each kind. */
