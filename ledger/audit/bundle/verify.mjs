@@ -1126,12 +1126,12 @@ export function checkClearing(contents, slots) {
  */
 class UnmatchedLegs {
   /**
-   * By `#keyOf`: { transfer, from, to, pending, posted, debitLessCreditLegs, time }. The amounts are
+   * By `#keyOf`: { transfer, from, to, pending, posted, debitLessCreditLegs, time, details }. The amounts are
    * sent less arrived, and `time` is that of the first posting.
    */
   byKey = new Map();
   /** The first transfer whose two sides differ in code or user data, or undefined. */
-  relabelled;
+  withDifferentDetails;
 
   /** Matches the postings of these units' folders for which `isWanted` is true. */
   static async of(logs, isWanted = () => true) {
@@ -1165,10 +1165,10 @@ class UnmatchedLegs {
       debitLessCreditLegs: 0,
     };
     if (debitLessCreditLegs !== 0) {
-      const labels = UnmatchedLegs.#labelsOf(transfer);
-      if (sum.debitLessCreditLegs === -debitLessCreditLegs && sum.labels !== labels)
-        this.relabelled ??= transfer.slice(0, 48);
-      sum.labels = labels;
+      const details = UnmatchedLegs.#detailsOf(transfer);
+      if (sum.debitLessCreditLegs === -debitLessCreditLegs && sum.details !== details)
+        this.withDifferentDetails ??= transfer.slice(0, 48);
+      sum.details = details;
     }
     sum.pending += sign * change.pending;
     sum.posted += sign * change.posted;
@@ -1203,7 +1203,7 @@ class UnmatchedLegs {
   }
 
   /** Returns a transfer's user data and code, by which auditors draw samples. */
-  static #labelsOf(transfer) {
+  static #detailsOf(transfer) {
     const userData = transfer.subarray(AT.userData128 - AT.id, AT.userData32 + 4 - AT.id);
     return `${keyOf(userData)}${u16(transfer, AT.code - AT.id)}`;
   }
@@ -1961,8 +1961,12 @@ function transitText(rest, { byKey }) {
  */
 async function checkCrossings(claims, logs, unmatched, closing, slots, mustListOpening) {
   checkClearing(closing, slots);
-  if (unmatched.relabelled !== undefined)
-    must(false, 'unmatched', `the code or user data of ${idText(idKey(unmatched.relabelled, 0))}`);
+  if (unmatched.withDifferentDetails !== undefined)
+    must(
+      false,
+      'unmatched',
+      `the code or user data of ${idText(idKey(unmatched.withDifferentDetails, 0))}`,
+    );
   const withOpeningSeal =
     logs.length > 1 ? logs.filter(({ range }) => range.sealFrom !== null) : [];
   const isOpeningKnown = withOpeningSeal.every((log) => log.has('content-from.bin'));
@@ -2728,6 +2732,12 @@ function checkFormers(claims, { newest, closed }, witnessedHeads, keys, options)
       ? successionFrom(ends[0].successor, [...before, former])
       : null;
   };
+  /** Returns the first successor of `former` whose logs are not all closed, if there is one. */
+  const openSuccessorOf = (former, before = []) => {
+    const next = closed.get(originOf(former, 0))?.successor;
+    if (next === undefined || before.includes(next)) return undefined;
+    return closedHeadsOf(next).every(Boolean) ? openSuccessorOf(next, [...before, next]) : next;
+  };
   const mustBeClosed = listedClusters.flatMap((former) => successionFrom(former) ?? former);
   const mentioned = [...newest.keys(), ...closed.keys()].flatMap(
     (origin) => clusterOf(origin) ?? [],
@@ -2740,13 +2750,10 @@ function checkFormers(claims, { newest, closed }, witnessedHeads, keys, options)
   for (const former of new Set([...mustBeClosed, ...mentioned])) {
     if (former === cluster) continue;
     const [ends, { name }] = [closedHeadsOf(former), keys[0]];
-    const rival = successionFrom(former) === null ? ends[0]?.successor : undefined;
-    if (rival !== undefined && rival !== cluster && !closed.has(originOf(rival, 0)))
-      must(
-        retired.includes(rival) || !mustBeClosed.includes(former),
-        'rival_successor',
-        `${former} in favour of ${rival}`,
-      );
+    // `retired` excuses logs that nobody can close, but no books that go on in another cluster.
+    const rival = openSuccessorOf(former);
+    if (rival !== undefined && rival !== cluster && mustBeClosed.includes(former))
+      must(retired.includes(rival), 'rival_successor', `${former}, continued by ${rival}`);
     if (successionFrom(former) === null)
       failOrWarn(
         former,
@@ -2973,7 +2980,7 @@ class BusinessDays {
   /** By ledger: the timestamp of the next member of the bank's chain of records, while one is open. */
   #nextMember = new Map();
   /** By ledger: the last day whose interest is recorded as booked. */
-  workedUntil = new Map();
+  lastWorkedDay = new Map();
 
   /** Takes any entry, in the order of its log. Ignores a chain unless its first record closes a day, and has an id derived from that day. */
   add(entry) {
@@ -2983,7 +2990,7 @@ class BusinessDays {
       u16(entry, AT.code),
       u32(entry, AT.userData32),
     ];
-    if (code === BANK.dayWorked && isOfDay(entry, number)) this.workedUntil.set(ledger, number);
+    if (code === BANK.dayWorked && isOfDay(entry, number)) this.lastWorkedDay.set(ledger, number);
     const timestamp = big(entry, AT.timestamp, 2);
     const beginsChain =
       code === BANK.dayClosed &&
@@ -3082,7 +3089,7 @@ class Period {
           : endOf(from.day - 1, isInstitution && !startsAtFirstBusinessDay);
     if (to !== undefined) until = to.day === undefined ? to.last : endOf(to.day, isInstitution);
     const isClosed = this.days.endOf(ledger, unit, to?.day) !== undefined;
-    if (isClosed && (this.days.workedUntil.get(ledger) ?? 0) < to.day)
+    if (isClosed && (this.days.lastWorkedDay.get(ledger) ?? 0) < to.day)
       warnOnce(
         'interest_unbooked',
         `these records lack the day's work of ${dayText(to.day)}, so its interest is missing from the papers`,

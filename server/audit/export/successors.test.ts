@@ -139,3 +139,11 @@ it.each([
   const { unseen } = await audit(witness, million, FIRST);
   expect(unseen).toContain(`no witness saw the logs is ${days} 00:00:00`);
 });
+
+it('a rival is found at the end of a line of successors', async () => {
+  const witness = witnessOf([million, 1, FIRST], [million, 1, SECOND]);
+  witness.close(FIRST, SECOND);
+  witness.close(SECOND, 'f'.repeat(32));
+  const misled = { witnesses: witness.list([FIRST]), retired: [FIRST] };
+  expect(await outcome(witness, million, THIRD, misled)).toBe('rival_successor');
+});
