@@ -4,6 +4,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Command } from 'commander';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
+import { issueCa, issueClient } from '../../server/system/tls/issue.ts';
+import { tlsFilesIn } from '../../server/system/tls/names.ts';
+import { writePair } from '../../server/system/tls/pem.ts';
 import { register } from './cert.ts';
 
 let dir: string;
@@ -62,6 +65,8 @@ it('renews certificates with their names, or none of them', async () => {
   const before = [await shown(files[0]!), await shown(files[1]!)];
   await expect(cert('renew', ...files, at('ca.crt'))).rejects.toThrow('is a CA');
   await expect(cert('renew', ...files, at('none.crt'))).rejects.toThrow('none.crt');
+  writePair(issueClient(issueCa('other'), 'admin'), tlsFilesIn(dir, 'foreign'));
+  await expect(cert('renew', ...files, at('foreign.crt'))).rejects.toThrow('another CA');
   expect(await shown(files[0]!)).toEqual(before[0]);
 
   await cert('renew', ...files);

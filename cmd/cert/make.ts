@@ -94,6 +94,10 @@ export async function renew(
       if (old.ca)
         throw new MisuseError(`${certFile} is a CA, which is never renewed: leave it out`);
       const ca = await readCa(flags.caDir ?? caFolderNear(certFile));
+      if (flags.caDir === undefined && !old.verify(ca.chain[0].publicKey))
+        throw new MisuseError(
+          `${certFile} is of another CA: name the one to sign it with --ca-dir`,
+        );
       const subject = {
         commonNames: commonNamesOf(old),
         hosts: hostsOf(old),
