@@ -76,7 +76,7 @@ async function fallBackToOwnNode() {
   const problem = `the pinned Node ${pinnedNodeVersion()} does not run here (${output.trim()})`;
   // npm puts this folder first on PATH, so a broken Node there would keep every script from starting.
   rmSync(join(BIN, 'node'), { force: true });
-  if (!runsSources()) {
+  if (!canRunSources()) {
     const library = output.includes('libatomic')
       ? 'libatomic (the package libatomic1 on Debian and Ubuntu, libatomic on RHEL), or '
       : '';
@@ -93,7 +93,7 @@ async function fallBackToOwnNode() {
 }
 
 /** Whether the Node that runs this script is supported, and runs TypeScript. */
-export function runsSources() {
+export function canRunSources() {
   const [major, minor] = process.versions.node.split('.').map(Number);
   return (major >= 24 || (major === 22 && minor >= 19)) && Boolean(process.features.typescript);
 }

@@ -20,8 +20,8 @@ else void runPackage();
  * Node. After `npm ci --omit=dev`, on a suitable Node, it installs nothing.
  */
 async function runSources() {
-  const { bootstrap, isLean, run, runsSources } = await import('./bootstrap.mjs');
-  const canRun = runsSources();
+  const { bootstrap, isLean, run, canRunSources } = await import('./bootstrap.mjs');
+  const canRun = canRunSources();
   if (canRun && isLean()) return import(SOURCES.href);
   await bootstrap().catch((error) => fail(`bootstrap failed: ${error.message}`));
   // These print the same on any Node, and a second process would make them 50 % slower.

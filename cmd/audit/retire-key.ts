@@ -70,7 +70,7 @@ async function retire(client: EvenkeelClient, files: readonly string[], flags: C
         hint: `copy ${files[0]} over the file that audit.secretFile names there, and run this again`,
       },
     );
-  const text = `no server has a secret older than that of line ${generation + 1}: destroy your other copies, and give auditors what 'evenkeel audit policy' prints`;
+  const text = `no server has a secret older than that in line ${generation + 1} of the secret file: destroy your other copies, and give auditors what 'evenkeel audit policy' prints`;
   printOut(flags, { generation, ok: true }, text);
 }
 
@@ -84,7 +84,7 @@ async function keysOf(
     calls.keys(address).catch((cause: Error) => {
       throw new FailedError(`server ${id} does not tell its keys: ${cause.message}`, {
         code: 'server_silent',
-        hint: 'start or replace it, since every server must drop the secret, and run this again',
+        hint: 'every server must drop the secret: if this one is down, start or replace it, and run this again',
         cause,
       });
     });

@@ -14,8 +14,8 @@ export function outageText(results: readonly TopologyResult[]): string | null {
   const views = topologiesOf(results);
   if (views.length === 0)
     return `no server answers at ${results.map(({ address }) => address).join(', ')}`;
-  if (forwardedView(results)?.units.every(({ leaderServerId }) => leaderServerId !== 0))
-    return null;
+  const units = forwardedView(results)?.units ?? [];
+  if (units.length > 0 && units.every(({ leaderServerId }) => leaderServerId !== 0)) return null;
   // Count by id, because one server may have been queried at 2 addresses.
   const members = new Set(views.flatMap(({ servers }) => servers.map(({ id }) => id)));
   const gone = [...members].filter((id) => !views.some(({ serverId }) => serverId === id));

@@ -73,7 +73,7 @@ export function changeDailyLimit(
  * If the payment is a hold, its use of the limit is one too, with the same timeout. Post or void both in one
  * chain, after `resetDailyLimit`. A hold then counts against each day on which it is open or is posted.
  *
- * - Take `day` from your own clock, never from a request. No reset follows until that day has come.
+ * - Take `day` from your own clock, never from a request. A future day stops all resets until then.
  * - A balancing payment uses its whole `amount` of the limit, however little it moves.
  * - To refund a payment on a later day, leave its use out. The reset has given that back already.
  */

@@ -134,8 +134,8 @@ export class HashChain {
   async #canAppend({ path, offset, writtenMs = 0 }: ChainEnd): Promise<boolean> {
     if (offset === 0 || offset >= this.#retention.segmentBytes) return false;
     // Backups copy only finished files, and a quiet server would take months to fill one.
-    const isArchived = this.#retention.fullBytes !== undefined;
-    if (isArchived && Math.floor(writtenMs / DAY_MS) < Math.floor(Date.now() / DAY_MS))
+    const isBackedUp = this.#retention.fullBytes !== undefined;
+    if (isBackedUp && Math.floor(writtenMs / DAY_MS) < Math.floor(Date.now() / DAY_MS))
       return false;
     return (await sizeOf(path)) === offset;
   }
