@@ -133,7 +133,7 @@ describe('with rights in force the console', BUDGET, () => {
         TRUSTING,
       );
       await give(page, await cluster.provider.sign(viewer));
-      await region(page, 'Details').getByText('Ledger').waitFor();
+      await region(page, 'Details').getByText('Ledger', { exact: true }).waitFor();
       return page.locator('.facts div', { hasText: 'Booked by' }).locator('dd');
     };
     await sees(await authorSeenBy('ada', 71)).toEqual(['token:clara, by Ledger/CreateTransfers']);
