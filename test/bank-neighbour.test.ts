@@ -45,10 +45,10 @@ async function openBank() {
   await root.reserveLedger({ ledger });
   await cluster.grant(`cert:clerk-${ledger}`, 'lender', { ledgers: [ledger] });
   const clerk = await cluster.as(`cert:clerk-${ledger}`);
-  const decisions: string[] = [];
+  const ordered: string[] = [];
   const order = async (name: keyof typeof Bank.method, fields: object) => {
     const method = Bank.method[name] as typeof Bank.method.repay;
-    if (!['draw', 'repay'].includes(name)) decisions.push(`Bank/${method.name}`);
+    ordered.push(`Bank/${method.name}`);
     const { message: _, ...answer } = await clerk.call(method, { ledger, ...fields });
     return answer;
   };
@@ -85,7 +85,7 @@ async function openBank() {
   ];
   const all = await Array.fromAsync(runner.queryAccounts({ ledger }));
   const reserved = all.map((one) => one.id).filter((one) => !open.includes(one));
-  return { ...bank, ledger, order, decisions, customers, open, reserved };
+  return { ...bank, ledger, order, ordered, customers, open, reserved };
 }
 
 type TestBank = Awaited<ReturnType<typeof openBank>>;
@@ -316,7 +316,10 @@ it.each(Array.from({ length: RUNS }, (_, run) => SEED + run))(
     }
     expect(await busy.wrong()).toEqual([]);
     expect(await callsOf(name)).toEqual([]);
-    expect((await callsOf(`clerk-${ledger}`)).map(({ call }) => call)).toEqual(busy.decisions);
+    const logged = (await callsOf(`clerk-${ledger}`)).filter(({ detail }) =>
+      detail.startsWith('{'),
+    );
+    expect(logged.map(({ call }) => call)).toEqual(busy.ordered);
     expect(counts.booked).toBeGreaterThan(500);
     expect(counts.denied).toBeGreaterThan(50);
     expect(counts.copies).toBeLessThan(counts.booked / 10);
