@@ -18,8 +18,8 @@ const ENTRY_OVERHEAD_BYTES = 512;
  */
 export class EntryCache {
   readonly #limitBytes: number;
-  #queue: { readonly unit: CachedUnit; readonly entry: Entry }[] = [];
-  /** Index of the oldest cached entry in `#queue`. */
+  #queue: ({ readonly unit: CachedUnit; readonly entry: Entry } | undefined)[] = [];
+  /** Index of the oldest cached entry in `#queue`. Earlier slots are undefined. */
   #head = 0;
   /** Number of entries evicted since startup. */
   #dropped = 0;
@@ -55,6 +55,8 @@ export class EntryCache {
   #trim(): void {
     while (this.#bytes > this.#limitBytes && this.#dropped < this.#durable) {
       const { unit, entry } = this.#queue[this.#head]!;
+      // Otherwise the queue would keep evicted entries alive, and hold up to twice the limit.
+      this.#queue[this.#head] = undefined;
       this.#head += 1;
       this.#dropped += 1;
       this.#bytes -= entry.payload.length + ENTRY_OVERHEAD_BYTES;
