@@ -468,6 +468,24 @@ it('takes an instalment that was paid early from the last ones, so that none is 
   expect([payOff, lateCharges, (await standingOf(loan)).current]).toEqual([0n, 0n, 1_01n]);
 });
 
+it.each(['on time', 'two days late'])(
+  'keeps a prepayment if the instalment comes during its due day, and the work is %s',
+  async (when) => {
+    const { institution, loan, send, to } = await lent({ ...LATE, early: 'last' });
+    await to(2);
+    await repay(loan, { id: id(), amount: 500_00n, paysIn: true });
+    await to(4);
+    const { due, instalments } = await readSchedule(loan);
+    await send(due);
+    if (when !== 'on time')
+      await checkout.closeDay([institution], { day: FIRST + 5, withMissed: true });
+    await to(7);
+    const after = await readSchedule(loan);
+    expect(after.instalments.slice(1)).toEqual(instalments.slice(1));
+    expect([after.due, (await standingOf(loan)).current]).toEqual([0n, 0n]);
+  },
+);
+
 it.each([4, 5])(
   'leaves the money for a second loan, due on day %i, if an early payment covers the first',
   async (every) => {

@@ -29,7 +29,7 @@ import {
 import { hasRulesV3 } from '../schedule/rule-versions.ts';
 import { pricingOf } from './accruals.ts';
 import { checkFunds } from './book-event.ts';
-import { collectionLimit } from './collection-limit.ts';
+import { collectionLimit, coverableOf, limitWhilePrepaid } from './collection-limit.ts';
 import { EVENT_AMOUNT_MAX, eventsInForce, userDataOfEvent } from './events.ts';
 import { completeHistories, lastDayOf, readNewestEvents } from './history.ts';
 import { accountIn, amortizationOn, isCurrent, type LoanState, readLoan } from './loan-state.ts';
@@ -83,9 +83,9 @@ export async function collectOnTime(loans: readonly Loan[], day: Day): Promise<C
     // After a conflict, another process or a repayment may have taken the money.
     const left = states.includes(state) ? money : await onTimeMoneyOf([state], day);
     const most = left.get(state.history.loan);
-    return isV3 && most !== undefined
-      ? collectionOf(state, day, await allowanceOf(state, day), most)
-      : null;
+    if (!isV3 || most === undefined) return null;
+    const limit = (await limitWhilePrepaid(state, day)) ?? most;
+    return collectionOf(state, day, await allowanceOf(state, day), min(most, limit));
   });
 }
 
@@ -272,9 +272,13 @@ function collectionOf(
   if (history.principal !== undefined && lastDayOf(history) >= day) return null;
   const current = accountIn(state, 'current')!;
   const available = allowance > 0n ? allowance - unreservedOf(current) : availableOf(current);
-  const settled = settle(state, ({ payable }, isBehind) => {
-    const then = day === today ? payable : amortizationOn(state, day).payable;
-    const amount = [then, payable, most, EVENT_AMOUNT_MAX].reduce(min, available);
+  const settled = settle(state, (now, isBehind) => {
+    const then = day === today ? now : amortizationOn(state, day);
+    // Prepayments have covered what was short at the end of `day`. Money that was there in time
+    // takes their place, or the borrower would lose the interest that they save.
+    const covered = day === today ? 0n : min(coverableOf(then), now.owed.principal);
+    const limits = [then.payable, now.payable + covered, most, EVENT_AMOUNT_MAX];
+    const amount = limits.reduce(min, available);
     return amount > 0n || isBehind ? { kind: 'collection', day, amount } : null;
   });
   return settled === null || settled instanceof BankError

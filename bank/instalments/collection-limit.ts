@@ -16,20 +16,20 @@ import { accountIn, amortizationOn, type LoanState } from './loan-state.ts';
  * Undefined means no limit.
  */
 export async function collectionLimit(state: LoanState, day: Day): Promise<bigint | undefined> {
-  const limits = [await limitWhilePrepaid(state), await limitOfLateCharges(state, day)];
+  const limits = [await limitWhilePrepaid(state, day), await limitOfLateCharges(state, day)];
   const given = limits.filter((limit) => limit !== undefined);
   return given.length === 0 ? undefined : given.reduce(min);
 }
 
 /**
- * Returns a limit for a loan whose prepayments can cover what is due. The loan then leaves the money
+ * Returns a limit for a loan whose prepayments can cover what is due on `day`. The loan then leaves the money
  * that the borrower's other loans need before its next due day. If 700 are due and prepaid, another
  * loan needs 100, and the account has 300, it collects 200.
  */
-async function limitWhilePrepaid(state: LoanState): Promise<bigint | undefined> {
+export async function limitWhilePrepaid(state: LoanState, day: Day): Promise<bigint | undefined> {
   if (state.history.agreement.early !== 'last') return undefined;
-  const own = amortizationOn(state, state.today);
-  const covered = min(own.due, reclaimableOf(own));
+  const own = amortizationOn(state, day);
+  const covered = coverableOf(own);
   if (covered === 0n) return undefined;
   const needs = (await otherLoansOf(state)).map((other) => {
     const [dueNow, prepaid] = [priorDebtOf(other), reclaimableOf(other)];
@@ -38,6 +38,11 @@ async function limitWhilePrepaid(state: LoanState): Promise<bigint | undefined> 
   });
   if (sum(needs) === 0n) return undefined;
   return max(priorDebtOf(own) - covered, availableOf(accountIn(state, 'current')!) - sum(needs));
+}
+
+/** Returns how much of what is due a loan's prepayments will cover if it is still unpaid at the day's end. */
+export function coverableOf(amortization: Amortization): bigint {
+  return min(amortization.due, reclaimableOf(amortization));
 }
 
 /** Returns the prepaid principal that would cover an overdue instalment, under the rules in force. */
