@@ -53,6 +53,7 @@ def give_limit(account, amount):
     limit = str(number >> 64 << 64 | number * 0x9E3779B97F4A7C15 % 2**64 >> 32 << 32 | 0xBA4D0001)
     call("Ledger/CreateAccounts", accounts=[dict(id=limit, ledger=EUR, code=9100)])
     book(transfer(derived("limit", account), limit, account, amount, EUR, 1))
+    return limit
 
 
 def state(account):
@@ -160,6 +161,17 @@ class Recipes(unittest.TestCase):
         twice(garnishment.pay_creditors, "h3", account, {case: creditors[case] for case in "IJ"})
         twice(garnishment.pay_creditors, "h4", account, creditors)
         self.assertEqual([state(one)[0] for one in creditors.values()], [300_00, 200_00, 0])
+
+    def test_a_cut_of_the_limit_takes_nothing_from_the_creditors(self):
+        account, creditors = customer(1_000_00), {case: customer() for case in "LM"}
+        limit = give_limit(account, 2_000_00)
+        garnishment.garnish("L", EUR, account, 700_00, "Order")
+        garnishment.garnish("M", EUR, account, 800_00, "Order")
+        self.assertEqual(book(transfer(derived("l1"), account, own(), 600_00, EUR, 1)), "ok")
+        self.assertEqual(book(transfer(derived("l2"), account, limit, 2_000_00, EUR, 1, "overdrawing")), "ok")
+        twice(garnishment.pay_creditors, "l3", account, {"M": creditors["M"]})
+        twice(garnishment.pay_creditors, "l4", account, creditors)
+        self.assertEqual([state(one)[0] for one in (*creditors.values(), account)], [700_00, 300_00, -600_00])
 
     def test_a_hold_before_an_order_has_own_money_and_one_after_it_the_limit(self):
         for captured in 0, 300_00, 800_00:

@@ -23,7 +23,7 @@ function python(file: string) {
 it('the recipes in Python do what they say, also when they are repeated', async () => {
   await client.createLedger({ number: 840, currency: 'USD', scale: 2 });
   const { stderr } = await python(join(import.meta.dirname, 'python-recipes.py'));
-  expect(stderr).toMatch(/Ran 12 tests.*OK/s);
+  expect(stderr).toMatch(/Ran 13 tests.*OK/s);
 });
 
 it("the small bank's month prints what the manual shows", async () => {

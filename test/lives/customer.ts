@@ -21,7 +21,14 @@ import {
   TransferCode,
   writeOffOverdraft,
 } from '../../bank/index.ts';
-import { blockAmount, chain, id, liftOf, type NewTransfer } from '../../client/index.ts';
+import {
+  blockAmount,
+  chain,
+  id,
+  liftOf,
+  type NewTransfer,
+  TransferFlag,
+} from '../../client/index.ts';
 import { OVERDRAFT_PRODUCT, type Plan } from './plan.ts';
 
 /** Says that a promise is broken unless the two are equal. */
@@ -72,8 +79,9 @@ export class Customer {
   /** Pays in, or out if the amount is below 0. Gives false if the account lacks the money. */
   async transfer(amount: bigint): Promise<boolean> {
     const { status } = await this.institution.client.transfer(this.#transferOf(amount));
-    if (status === 'exceeds_credits') return false;
-    ok(status === 'created', status);
+    // On a slow machine the client may send a transfer twice, and then gets the second answer.
+    if (status === 'exceeds_credits' || status === 'id_already_failed') return false;
+    ok(status === 'created' || status === 'exists', status);
     if (amount > 0n) this.cameIn += amount;
     else this.wentOut -= amount;
     return true;
@@ -126,14 +134,20 @@ export class Customer {
 
   /**
    * Lifts the garnishment, and pays the creditor in the same chain. Gives false if the money is
-   * gone.
+   * gone. What a `cut` of the limit has taken meanwhile is paid beyond the limit, as the manual says.
    */
-  async payCreditor(amount: bigint): Promise<boolean> {
+  async payCreditor(amount: bigint, cut: bigint): Promise<boolean> {
     const { client } = this.institution;
     const lift = () => liftOf(this.garnishment!, { id: id() });
+    const payment = () => ({
+      ...this.#transferOf(-amount),
+      flags: cut > 0n ? TransferFlag.overdrawing : 0,
+    });
+    const { balance, limit } = await overdraftOf(this.institution, this.party);
     const isPaid =
       amount > 0n &&
-      (await client.createTransfers(chain([lift(), this.#transferOf(-amount)])))[0]!.ok;
+      amount <= balance + limit + cut &&
+      (await client.createTransfers(chain([lift(), payment()])))[0]!.ok;
     if (isPaid) this.wentOut += amount;
     else ok((await client.transfer(lift())).ok);
     this.garnishment = null;

@@ -128,10 +128,17 @@ export class Life {
       this.#kept = isPaid && kept > 0n ? kept : 0n;
       await this.#both((one) => one.garnish(amount));
     }
-    if (this.#day === until)
-      await this.#both(async (one) =>
-        this.#same('the creditor gets what was blocked', await one.payCreditor(this.#kept), true),
-      );
+    if (this.#day !== until) return;
+    const { cut, limit } = this.plan;
+    const isCut = cut !== null && cut.day >= from && cut.day < until;
+    const taken = isCut ? limit - (limit * cut.percent) / 100n : 0n;
+    await this.#both(async (one) =>
+      this.#same(
+        'the creditor gets what was blocked',
+        await one.payCreditor(this.#kept, taken),
+        true,
+      ),
+    );
   }
 
   async #cutLimit(): Promise<void> {
