@@ -80,7 +80,7 @@ it('reports in `ok` whether the logs are intact', async () => {
   const folders = await twoFolders();
   const verified = async () => JSON.parse((await run(...folders, '--verify', '--json'))[0]!);
   expect(await verified()).toMatchObject({ sound: true, ok: true });
-  editLines(firstFile(folders[0]), (lines) => lines.with(1, 'x'));
+  editLines(firstFile(folders[0]), (lines) => lines.with(0, 'x'));
   expect(await verified()).toMatchObject({ sound: false, ok: false });
 });
 
@@ -95,9 +95,9 @@ it('verifies, and fails on damage', async () => {
     '',
     'The access logs are intact.',
   ]);
-  editLines(firstFile(folders[0]), (lines) => lines.with(1, 'x'));
+  editLines(firstFile(folders[0]), (lines) => lines.with(0, 'x'));
   expect(await run(...folders, '--verify')).toContain(
-    'server 1, calls: line_damaged: line 2 is damaged',
+    'server 1, calls: line_damaged: line 1 is damaged',
   );
   expect(process.exitCode).toBe(1);
   await expect(run(...folders)).rejects.toThrow('the list is not complete');
