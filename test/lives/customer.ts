@@ -17,6 +17,7 @@ import {
   previewClose,
   readSchedule,
   recoverOverdraft,
+  refundFee,
   setOverdraft,
   TransferCode,
   writeOffOverdraft,
@@ -47,7 +48,7 @@ export class Customer {
   readonly balances: bigint[] = [];
   /** The amount that was garnished at the end of each closed day. */
   readonly garnished: bigint[] = [];
-  /** The overdraft interest that a late credit has refunded. */
+  /** The overdraft interest that a late credit or the refund of a fee has given back. */
   #interestRefunded = 0n;
   garnishment: NewTransfer | null = null;
   accountId!: bigint;
@@ -95,6 +96,14 @@ export class Customer {
     this.cameIn += amount;
     this.#interestRefunded += interest;
     for (let i = day; i < balances.length; i += 1) balances[i]! += amount;
+  }
+
+  /** Has all paid fees refunded, which counts from the days on which they were paid. */
+  async refundFees(order: Parameters<typeof refundFee>[1]): Promise<bigint> {
+    const { amount, interest } = await refundFee(this.loan, order);
+    this.refunded += amount;
+    this.#interestRefunded += interest;
+    return amount;
   }
 
   /** Brings the money along, and gives the order's id. */
@@ -205,7 +214,9 @@ export class Customer {
     const interest = sumOf(rows.map(({ amount }) => amount)) + writtenOff - this.#interestRefunded;
     const costOf = (balances: bigint[]) =>
       sumOf(balances.map((one) => (one < 0n ? -one : 0n))) / 1_000n;
-    const least = costOf(this.balances) - 2n - this.#interestRefunded / 20n;
+    // A refunded fee costs no interest, whenever it was paid.
+    const withoutFees = this.balances.map((one) => one + this.refunded);
+    const least = costOf(withoutFees) - 2n - this.#interestRefunded / 20n;
     const most = costOf(this.balances.map((one, day) => one - this.garnished[day]!)) + 2n;
     const nearest = interest < least ? least : interest > most ? most : interest;
     same('an overdraft costs its rate on what was used', interest, nearest);

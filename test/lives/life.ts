@@ -12,7 +12,6 @@ import {
   overdraftOf,
   previewChange,
   previewRepayment,
-  refundFee,
   reverseRepayment,
   setOverdraft,
   undoOrder,
@@ -279,9 +278,7 @@ async function grant(customer: Customer, what: Concession): Promise<unknown> {
     return customer.waived;
   }
   if (what !== 'refund fees') return changeLoan(loan, { ...what, id: id() });
-  const { amount } = await refundFee(loan, all);
-  customer.refunded += amount;
-  return amount;
+  return customer.refundFees(all);
 }
 
 /** Gives an order by mistake, and a function that takes it back. */
