@@ -58,7 +58,7 @@ java_and_maven() {
 
 sdk_toolchains() {
   java_and_maven
-  command -v go >/dev/null || conda go=1.26 go gofmt
+  command -v go >/dev/null || conda go=1.27 go gofmt
   python3 -c 'import ensurepip' 2>/dev/null || debian python3-venv
 }
 

@@ -136,7 +136,7 @@ async function backUp(
     flags.push('--max-rate', `${options.recordsPerSecondMax}`);
   const backup = () => run(options, ['backup', backupDir, ...flags]);
   const wholeBackups = async (): Promise<CommandRun> => {
-    for (const isOver = afterSeconds(seconds); ; ) {
+    for (const isOver = afterSeconds(seconds); ;) {
       await rm(backupDir, { recursive: true, force: true });
       const whole = await backup();
       if (isOver()) return whole;

@@ -1,13 +1,13 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { formatAmount, parseAmount } from './amount.ts';
 
 const SEED = 20_261_223;
 const scale = fc.integer({ min: 0, max: 18 });
 
-it('reads back every amount that it has written', () => {
+it('reads back every amount that it has written', async () => {
   const amount = fc.bigInt({ min: -(2n ** 128n), max: 2n ** 128n - 1n });
-  fc.assert(
+  await fc.assert(
     fc.property(amount, scale, (minor, places) => {
       expect(parseAmount(formatAmount(minor, places), places)).toBe(minor);
     }),
@@ -15,9 +15,9 @@ it('reads back every amount that it has written', () => {
   );
 });
 
-it('takes a text for the amount that it says, or not at all', () => {
+it('takes a text for the amount that it says, or not at all', async () => {
   const digits = fc.stringMatching(/^-?\d{1,30}(\.\d{1,20})?$/);
-  fc.assert(
+  await fc.assert(
     fc.property(digits, scale, (text, places) => {
       const decimals = text.split('.')[1] ?? '';
       if (decimals.length > places) {

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import {
   decodeAccountResults,
@@ -58,8 +58,8 @@ function plain(value: object): Record<string, unknown> {
 }
 
 describe('responses that protobufjs encodes', () => {
-  it('decode to the accounts and transfers they hold', () => {
-    fc.assert(
+  it('decode to the accounts and transfers they hold', async () => {
+    await fc.assert(
       fc.property(account, fc.array(transfer, { maxLength: 3 }), (owner, rows) => {
         const accounts = encode('LookupAccountsResponse', { accounts: [plain(owner)] });
         expect(decodeAccounts(accounts)).toEqual([owner]);

@@ -59,7 +59,7 @@ export function decodeStreamAnswer(bytes: Uint8Array): {
     if (tag === 0x0a) results.push(transferResult(reader, endOf(reader)));
     else if (tag === 0x10 || tag === 0x18) messages.push(reader.uint32());
     else if (tag !== 0x1a) reader.skip(tag & 7);
-    else for (const end = endOf(reader); reader.pos < end; ) messages.push(reader.uint32());
+    else for (const end = endOf(reader); reader.pos < end;) messages.push(reader.uint32());
   }
   return { messages: messages.length === 0 ? [0] : messages, results };
 }

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { DrainZoneRequestSchema } from '../proto/evenkeel/v1/cluster_pb.ts';
 import { encodeAddServer, encodeLedger, encodeZone } from './cluster-changes.ts';
@@ -56,8 +56,8 @@ function plain(value: object): Plain {
 }
 
 describe('requests that protobufjs decodes', () => {
-  it('hold the transfers', () => {
-    fc.assert(
+  it('hold the transfers', async () => {
+    await fc.assert(
       fc.property(fc.array(transfer, { minLength: 1, maxLength: 4 }), (transfers) => {
         expect(decode('CreateTransfersRequest', encodeTransfers(transfers, true))).toEqual({
           transfers: transfers.map(plain),
@@ -75,8 +75,8 @@ describe('requests that protobufjs decodes', () => {
     );
   });
 
-  it('hold the accounts and the ids', () => {
-    fc.assert(
+  it('hold the accounts and the ids', async () => {
+    await fc.assert(
       fc.property(fc.array(account, { minLength: 1, maxLength: 4 }), (all) => {
         expect(decode('CreateAccountsRequest', encodeAccounts(all))).toEqual({
           accounts: all.map(plain),

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { accountId, formatId, IdSource, id, parseId, spreadAccountId } from './id.ts';
 
@@ -56,8 +56,8 @@ describe('account ids', () => {
 });
 
 describe('texts of ids', () => {
-  it('are read back, and in decimal as well', () => {
-    fc.assert(
+  it('are read back, and in decimal as well', async () => {
+    await fc.assert(
       fc.property(fc.bigInt({ min: 0n, max: 2n ** 128n - 1n }), (value) => {
         expect(parseId(formatId(value))).toBe(value);
         expect(parseId(`${value}`)).toBe(value);

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import {
   GetAccountBalanceRequestSchema,
@@ -60,12 +60,12 @@ function plain(query: object): object {
 }
 
 describe('requests that read', () => {
-  it('of transfers hold the conditions that are set, also to 0', () => {
+  it('of transfers hold the conditions that are set, also to 0', async () => {
     const query = fc.record(
       { ...shared, ledger: u32, amountMin: wide, amountMax: wide },
       { requiredKeys: [] },
     );
-    fc.assert(
+    await fc.assert(
       fc.property(query, (conditions) => {
         const bytes = encodeRequest(QueryTransfersRequestSchema, conditions);
         expect(decode('QueryTransfersRequest', bytes)).toEqual(plain(conditions));
@@ -79,8 +79,8 @@ describe('requests that read', () => {
     ).toEqual({ pendingState: 'PENDING_STATE_VOIDED' });
   });
 
-  it('of accounts do too', () => {
-    fc.assert(
+  it('of accounts do too', async () => {
+    await fc.assert(
       fc.property(fc.record({ ...shared, ledger: u32 }, { requiredKeys: [] }), (conditions) => {
         const bytes = encodeRequest(QueryAccountsRequestSchema, conditions);
         expect(decode('QueryAccountsRequest', bytes)).toEqual(plain(conditions));
@@ -88,9 +88,9 @@ describe('requests that read', () => {
     );
   });
 
-  it("of an account's transfers too", () => {
+  it("of an account's transfers too", async () => {
     const query = fc.record({ ...shared, balances: fc.constant(true) }, { requiredKeys: [] });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.bigInt({ min: 1n, max: 2n ** 128n - 1n }), query, (accountId, conditions) => {
         const bytes = encodeRequest(GetAccountTransfersRequestSchema, { ...conditions, accountId });
         expect(decode('GetAccountTransfersRequest', bytes)).toEqual({

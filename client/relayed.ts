@@ -33,7 +33,7 @@ export class RelayedClient extends EvenkeelClient {
   }
 
   override async *watchBatches(options: WatchOptions): AsyncGenerator<EventBatch, void, undefined> {
-    for (let from = options; ; ) {
+    for (let from = options; ;) {
       const batch = decodeEvents(await this.#relay('Ledger/WatchEvents', encodeWatch(from, true)));
       const last = batch.events.at(-1);
       if (last !== undefined) from = { ...from, cursor: last.cursor };

@@ -34,7 +34,7 @@ export function streamMessages(
   for (const { encoded } of transfers) bytesMax += encoded.length;
   const bytes = Buffer.allocUnsafe(bytesMax);
   let at = 0;
-  for (let next = 0; next < transfers.length; ) {
+  for (let next = 0; next < transfers.length;) {
     const [start, first] = [at, next];
     const { balances } = transfers[first]!;
     at += HEADER_BYTES;

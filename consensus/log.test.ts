@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { InvariantError } from './invariant.ts';
 import { isUpToDate, RaftLog } from './log.ts';
@@ -122,8 +122,8 @@ const step = fc.oneof(
 );
 
 describe('the log', () => {
-  it('C62 C66 C137 is the plain array, whatever the disk is behind', () => {
-    fc.assert(
+  it('C62 C66 C137 is the plain array, whatever the disk is behind', async () => {
+    await fc.assert(
       fc.property(
         fc.array(term, { maxLength: 5 }),
         fc.array(step, { minLength: 10, maxLength: 60 }),
@@ -189,10 +189,10 @@ describe('the log', () => {
     expect(() => log.appliedTo(1)).toThrow(InvariantError);
   });
 
-  it('C73 a hint is the largest index with a term not above the one asked for', () => {
+  it('C73 a hint is the largest index with a term not above the one asked for', async () => {
     const terms = fc.array(fc.integer({ min: 1, max: 5 }), { maxLength: 12 });
     const naturals = fc.tuple(fc.nat(14), fc.nat(6));
-    fc.assert(
+    await fc.assert(
       fc.property(terms, naturals, (unsorted, [index, below]) => {
         const sorted = [...unsorted].sort((a, b) => a - b);
         const log = new RaftLog(new ArrayLog(entriesOf(sorted)), NO_MEMBERS, 0, 0, QUOTA);
@@ -203,9 +203,9 @@ describe('the log', () => {
     );
   });
 
-  it('being up to date is a total order, by term first', () => {
+  it('being up to date is a total order, by term first', async () => {
     const point = fc.tuple(fc.nat(4), fc.nat(4));
-    fc.assert(
+    await fc.assert(
       fc.property(point, point, point, (a, b, c) => {
         const ab = isUpToDate(a[0], a[1], b[0], b[1]);
         const ba = isUpToDate(b[0], b[1], a[0], a[1]);

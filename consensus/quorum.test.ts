@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { isQuorum, majority, quorumReached, type VoterSets, voteOutcome } from './quorum.ts';
 
@@ -27,8 +27,8 @@ describe('quorum', () => {
     expect([1, 2, 3, 4, 5, 6, 7].map(majority)).toEqual([1, 2, 2, 3, 3, 4, 4]);
   });
 
-  it('C53 C110 the index reached is the best that any quorum has in common', () => {
-    fc.assert(
+  it('C53 C110 the index reached is the best that any quorum has in common', async () => {
+    await fc.assert(
       fc.property(sets, fc.array(fc.nat(20), { minLength: 10, maxLength: 10 }), (of, match) => {
         const reached = (id: number) => match[id] ?? 0;
         const best = quorums(of).map((members) =>
@@ -39,12 +39,12 @@ describe('quorum', () => {
     );
   });
 
-  it('C17 C110 an election is won by a quorum of grants, and lost once no quorum can be had', () => {
+  it('C17 C110 an election is won by a quorum of grants, and lost once no quorum can be had', async () => {
     const ballots = fc.array(fc.option(fc.boolean(), { nil: undefined }), {
       minLength: 10,
       maxLength: 10,
     });
-    fc.assert(
+    await fc.assert(
       fc.property(sets, ballots, (of, ballot) => {
         const all = quorums(of);
         const won = all.some((members) => members.every((id) => ballot[id] === true));
@@ -57,8 +57,8 @@ describe('quorum', () => {
     );
   });
 
-  it('any two quorums of one configuration meet', () => {
-    fc.assert(
+  it('any two quorums of one configuration meet', async () => {
+    await fc.assert(
       fc.property(sets, (of) => {
         if (of.every((set) => set.length === 0)) return;
         const all = quorums(of);

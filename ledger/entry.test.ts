@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { asEntryWords, eventCount, MalformedEntryError, readEntry } from './entry.ts';
 import {
@@ -214,13 +214,13 @@ describe('a malformed entry is refused', () => {
     expect(() => asEntryWords(new Uint8Array(17))).toThrow(MalformedEntryError);
   });
 
-  it('any truncation and any garbage, without another kind of error', () => {
+  it('any truncation and any garbage, without another kind of error', async () => {
     const whole = oneOfEach();
     for (let length = 0; length < whole.length; length += 1) {
       expect(() => readEntry(whole.slice(0, length))).toThrow(MalformedEntryError);
     }
     const headers = [0, 1, 4, 5, 6, 7];
-    fc.assert(
+    await fc.assert(
       fc.property(fc.constantFrom(...headers), fc.integer(), (at, value) => {
         const payload = changed(oneOfEach(), at, value);
         try {

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { asEntryWords, MalformedEntryError, ruleVersionOf } from './entry.ts';
 import {
@@ -40,9 +40,9 @@ const subBatch = fc.oneof(
   fc.constant(sealSubBatch(3)),
 );
 
-it("restores every entry exactly, whatever the unpacker's buffer held before", () => {
+it("restores every entry exactly, whatever the unpacker's buffer held before", async () => {
   const unpacker = new EntryUnpacker();
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(subBatch, { maxLength: 5 }), (subBatches) => {
       const plain = entryOf(subBatches);
       const packed = packEntry(plain);

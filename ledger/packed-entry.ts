@@ -97,7 +97,7 @@ export class EntryUnpacker {
 function unpackBody(packed: Uint32Array, full: Uint32Array): void {
   let from = BODY_AT;
   let before = -1;
-  for (let to = ENTRY_HEADER_WORDS; to < full.length; ) {
+  for (let to = ENTRY_HEADER_WORDS; to < full.length;) {
     if (from + SUB_BATCH_HEADER_WORDS > packed.length) malformed();
     const { words, count, first, stride } = recordsOf(packed, from);
     const end = to + words;
@@ -148,7 +148,7 @@ function recordsOf(entry: Uint32Array, at: number): Records {
 
 function recordStarts(full: Uint32Array): number[] {
   const starts: number[] = [];
-  for (let at = ENTRY_HEADER_WORDS; at < full.length; ) {
+  for (let at = ENTRY_HEADER_WORDS; at < full.length;) {
     const { words, count, first, stride } = recordsOf(full, at);
     for (let i = 0; i < count; i += 1) starts.push(at + first + i * stride);
     at += words;

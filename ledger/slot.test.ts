@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { slotOf } from './slot.ts';
 import { idWords } from './testing/records.ts';
@@ -22,16 +22,16 @@ function slotOfHalf(half: bigint): number {
 const u64 = fc.bigInt({ min: 0n, max: 2n ** 64n - 1n });
 
 describe('the slot of an account', () => {
-  it('is that of its party, whatever the low 64 bits are', () => {
-    fc.assert(
+  it('is that of its party, whatever the low 64 bits are', async () => {
+    await fc.assert(
       fc.property(fc.bigInt({ min: 1n, max: 2n ** 64n - 1n }), u64, (party, low) => {
         expect(slotOf(idWords((party << 64n) | low), 0)).toBe(slotOfHalf(party));
       }),
     );
   });
 
-  it('is that of its low 64 bits if it has no party', () => {
-    fc.assert(
+  it('is that of its low 64 bits if it has no party', async () => {
+    await fc.assert(
       fc.property(u64, (low) => {
         expect(slotOf(idWords(low), 0)).toBe(slotOfHalf(low));
       }),

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { InvariantError } from './invariant.ts';
 import { getWords, putWords } from './testing/records.ts';
@@ -47,8 +47,8 @@ function pack(...numbers: readonly bigint[]): Uint32Array {
 }
 
 describe('u128 in four words', () => {
-  it('compares as BigInt does', () => {
-    fc.assert(
+  it('compares as BigInt does', async () => {
+    await fc.assert(
       fc.property(u128, u128, (a, b) => {
         const words = pack(a, b);
         expect(greater(words, 1, words, 5)).toBe(a > b);
@@ -60,8 +60,8 @@ describe('u128 in four words', () => {
     );
   });
 
-  it('adds as BigInt does, and refuses to wrap round', () => {
-    fc.assert(
+  it('adds as BigInt does, and refuses to wrap round', async () => {
+    await fc.assert(
       fc.property(u128, u128, (a, b) => {
         const words = pack(a, b);
         expect(sumOverflows(words, 1, words, 5)).toBe(a + b > MAX);
@@ -76,9 +76,9 @@ describe('u128 in four words', () => {
     );
   });
 
-  it('adds to a balance and to a total, which may exceed 2^128, and subtracts from the total', () => {
+  it('adds to a balance and to a total, which may exceed 2^128, and subtracts from the total', async () => {
     const u160 = fc.bigInt({ min: 0n, max: 2n ** 150n });
-    fc.assert(
+    await fc.assert(
       fc.property(u128, u128, fc.oneof(u128, u160), (a, b, sum) => {
         fc.pre(a + b <= MAX);
         const words = pack(a, b);
@@ -92,9 +92,9 @@ describe('u128 in four words', () => {
     );
   });
 
-  it('adds a total to a balance, saturating at the maximum', () => {
+  it('adds a total to a balance, saturating at the maximum', async () => {
     const u160 = fc.bigInt({ min: 0n, max: 2n ** 150n });
-    fc.assert(
+    await fc.assert(
       fc.property(u128, fc.oneof(u128, u160), (a, sum) => {
         const words = pack(a, 0n);
         const sums = new Uint32Array(7);
@@ -106,8 +106,8 @@ describe('u128 in four words', () => {
     );
   });
 
-  it('subtracts as BigInt does, and refuses to go below zero', () => {
-    fc.assert(
+  it('subtracts as BigInt does, and refuses to go below zero', async () => {
+    await fc.assert(
       fc.property(u128, u128, (a, b) => {
         const words = pack(a, b);
         if (a < b) {
@@ -120,14 +120,14 @@ describe('u128 in four words', () => {
     );
   });
 
-  it('compares a sum of three with a bound as BigInt does', () => {
+  it('compares a sum of three with a bound as BigInt does', async () => {
     const near = fc
       .tuple(u128, u128, u128, fc.bigInt({ min: -1n, max: 1n }))
       .map(([a, b, c, d]) => {
         const bound = a + b + c + d;
         return [a, b, c, bound < 0n ? 0n : bound > MAX ? MAX : bound] as const;
       });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.oneof(near, fc.tuple(u128, u128, u128, u128)), ([a, b, c, bound]) => {
         const words = pack(a, b, c, bound);
         expect(sum3Overflows(words, 1, 5, words, 9)).toBe(a + b + c > MAX);

@@ -81,7 +81,7 @@ async function fallBackToOwnNode() {
       ? 'libatomic (the package libatomic1 on Debian and Ubuntu, libatomic on RHEL), or '
       : '';
     throw new Error(
-      `${problem}, and Node ${process.versions.node} is too old: install ${library}Node 24 or later`,
+      `${problem}, and Node ${process.versions.node} is too old: install ${library}Node 26 or later`,
     );
   }
   note(`${problem}; using Node ${process.versions.node} instead`);
@@ -94,8 +94,7 @@ async function fallBackToOwnNode() {
 
 /** Whether the Node that runs this script is supported, and runs TypeScript. */
 export function canRunSources() {
-  const [major, minor] = process.versions.node.split('.').map(Number);
-  return (major >= 24 || (major === 22 && minor >= 19)) && Boolean(process.features.typescript);
+  return Number.parseInt(process.versions.node, 10) >= 26 && Boolean(process.features.typescript);
 }
 
 /**

@@ -7,10 +7,8 @@ import { fileURLToPath } from 'node:url';
 const SOURCES = new URL('../cmd/main.ts', import.meta.url);
 const BUILT = new URL('../dist/cmd/main.js', import.meta.url);
 
-// Mirrors `engines` in package.json. SQLite's addon crashes before Node 22.14, TypeScript runs from
-// 22.18 on, and `process.threadCpuUsage` came with 22.19.
-const [major, minor] = process.versions.node.split('.').map(Number);
-const isSupported = major >= 24 || (major === 22 && minor >= 19);
+// Mirrors `engines` in package.json.
+const isSupported = Number.parseInt(process.versions.node, 10) >= 26;
 
 if (existsSync(SOURCES)) void runSources();
 else void runPackage();
@@ -31,7 +29,7 @@ async function runSources() {
 
 async function runPackage() {
   if (!isSupported) {
-    fail(`needs Node 22 (from 22.19), 24 or later, and this is Node ${process.versions.node}`);
+    fail(`needs Node 26 or later, and this is Node ${process.versions.node}`);
   }
   if (!existsSync(BUILT)) {
     fail('this package was not built: install it again without --ignore-scripts');

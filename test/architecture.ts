@@ -1,8 +1,8 @@
 // The architecture rules that no linter checks; oxlint.config.ts has the rest. `architecture.test.ts`
 // applies them to the checkout, and to small bad samples, to show that each rule can fail.
 import { posix } from 'node:path';
-import { type Node, type SourceFile, SyntaxKind } from 'typescript/unstable/ast';
-import * as is from 'typescript/unstable/ast/is';
+import { type Node, type SourceFile, SyntaxKind } from 'typescript/ast';
+import * as is from 'typescript/ast/is';
 import { LOCAL_COMMANDS, MAY_IMPORT, PURE } from '../oxlint.config.ts';
 import { lineAt, parse, type Sources } from './sources.ts';
 

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import {
   balanceSheet,
@@ -346,7 +346,7 @@ it('posts what the daily balances have earned, once, however late and however ma
     const [whole, twice] = [parts / by, 2n * (parts % by)];
     return whole + (twice > by || (twice === by && whole % 2n === 1n) ? 1n : 0n);
   };
-  const life = fc.asyncProperty(lives, async ({ bands, payOut, moves }) => {
+  const life = fc.property(lives, async ({ bands, payOut, moves }) => {
     const tiers = [{ above: '2,000.00', rate: '7.3%' }];
     const bank = await newBank([{ ...SAVINGS, rate: '3.1%', tiers, bands, payOut, tax: '25%' }]);
     const savers = [];

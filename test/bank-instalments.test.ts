@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it, vi } from 'vitest';
 import {
   bookCorrection,
@@ -527,7 +527,9 @@ it('keeps the books equal to the schedule and the income to the interest, whatev
     interestOnly: fc.nat(2),
     balloon: fc.constantFrom(0n, 300_00n),
   });
-  const lives = fc.sample(fc.tuple(fields, fc.array(deeds, { minLength: 3, maxLength: 8 })), 12);
+  const lives = await fc.sample(fc.tuple(fields, fc.array(deeds, { minLength: 3, maxLength: 8 })), {
+    numRuns: 12,
+  });
   const loans = await Promise.all(lives.map(([asked]) => bank.lend(asked)));
   for (let today = 0; today < DAYS; today += 1) {
     await bank.goTo(today);

@@ -15,7 +15,7 @@ it("does the day's work and a write-off while memory is full", async () => {
   // An institution with credit lines only gets two accounts of its own at its first write-off.
   const line = await (await newBank()).lend(100n);
   const account = () => ({ id: accountId(), ledger: institution.ledger.number, code: 7 });
-  for (let isFull = false; !isFull; ) {
+  for (let isFull = false; !isFull;) {
     const results = await client.createAccounts(Array.from({ length: 8 }, account));
     isFull = results.every(({ status }) => status === 'memory_full');
   }

@@ -327,9 +327,9 @@ describe('a runner of several institutions', () => {
       const flags = { all: institution === undefined, institution, withMissed: true } as never;
       const found = await institutionsOf(client, flags);
       await closeDays(found, day, flags);
-      await runJobs(found, flags, async (one) => void (await Array.fromAsync(workDays(one)))).catch(
-        exitWith,
-      );
+      await runJobs(found, flags, async (one) => {
+        await Array.fromAsync(workDays(one));
+      }).catch(exitWith);
       expect(process.exitCode).toBe(1);
       return errors.mock.calls.join('\n');
     } finally {

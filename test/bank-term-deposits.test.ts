@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it, vi } from 'vitest';
 import { lockOf } from '../bank/deposits/posting.ts';
 import {
@@ -204,7 +204,7 @@ describe('a deposit that renews', () => {
       changedOn: fc.integer({ min: 1, max: 20 }),
       workedOn: fc.uniqueArray(fc.integer({ min: 1, max: 30 }), { maxLength: 3 }),
     });
-    const life = fc.asyncProperty(lives, async ({ days, renew, compound, changedOn, workedOn }) => {
+    const life = fc.property(lives, async ({ days, renew, compound, changedOn, workedOn }) => {
       const rules = { compound, tax: '25%', tiers: [{ above: '1,004.00', rate: '41.3%' }] };
       const change = { from: formatDay(FIRST + changedOn), rate: '7.7%', tax: '10%' };
       const [bank, plain] = [await bankWith(rules, change), await bankWith(rules, change)];

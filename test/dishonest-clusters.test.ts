@@ -158,7 +158,7 @@ class World {
 async function audit(verify: typeof verifyBundle, seed: number, cases: number) {
   const outcomes: Record<string, number> = {};
   const faults = new Map<string, string>();
-  for (let done = 0; done < cases; ) {
+  for (let done = 0; done < cases;) {
     const random = new Random((seed + done) >>> 0);
     const { histories, mixed, disputed } = drawFork(random, random.below(2) === 0);
     const mixture = mixed(random.below(2));

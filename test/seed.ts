@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 
 // Properties draw from a fixed seed, so that only a change can fail them. `.ci/long` sets new ones.
 const seed = BigInt(process.env.EVENKEEL_SEED ?? 1);

@@ -1,48 +1,24 @@
 import { execFileSync } from 'node:child_process';
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join, posix } from 'node:path';
-import type { Node, SourceFile } from 'typescript/unstable/ast';
-import { createVirtualFileSystem } from 'typescript/unstable/fs';
-import { API } from 'typescript/unstable/sync';
+import type { Node, SourceFile } from 'typescript/ast';
+import { API } from 'typescript/sync';
 
 /** Source text by its path from the root, with `/` between folders. */
 export type Sources = Readonly<Record<string, string>>;
 
-// One compiler process and one memory file system for all calls; each call gets a folder in it.
-const memory = createVirtualFileSystem({});
+/** One compiler process serves all calls. */
 let compiler: API | undefined;
-let calls = 0;
 
-/** Parses all files in one go, from memory. */
+/** Parses files from memory. */
 export function parse(sources: Sources): Map<string, SourceFile> {
-  const files = Object.keys(sources);
-  if (files.length === 0) return new Map();
-  const root = `/house-${calls++}`;
-  const config = `${root}/tsconfig.json`;
-  const written = [config, ...files.map((path) => `${root}/${path}`)];
-  memory.writeFile?.(config, JSON.stringify({ compilerOptions: PARSE_ONLY, files }));
-  for (const path of files) memory.writeFile?.(`${root}/${path}`, sources[path] ?? '');
-  compiler ??= new API({ cwd: '/', fs: memory });
-  const snapshot = compiler.updateSnapshot({ openProjects: [config] });
-  const program = snapshot.getProject(config)?.program;
-  const parsed = files.map((path): [string, SourceFile] => {
-    const file = program?.getSourceFile(`${root}/${path}`);
-    if (file === undefined) throw new Error(`TypeScript did not parse ${path}`);
-    return [path, file];
+  const parsed = Object.entries(sources).map(([path, text]): [string, SourceFile] => {
+    compiler ??= new API({ cwd: '/' });
+    using retained = compiler.createSourceFile(`/${path}`, text);
+    return [path, retained.sourceFile];
   });
-  compiler.updateSnapshot({ closeProjects: [config] });
-  for (const path of written) memory.removeFile?.(path);
   return new Map(parsed);
 }
-
-const PARSE_ONLY = {
-  target: 'esnext',
-  module: 'esnext',
-  noLib: true,
-  noResolve: true,
-  noCheck: true,
-  types: [],
-};
 
 export function walk(node: Node, visit: (node: Node) => void): void {
   visit(node);

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { drawParty, partyFor, unitOfAccount } from '../client/party.ts';
 import type { Topology } from '../client/types.ts';
@@ -10,9 +10,9 @@ const UNITS = Array.from({ length: 1_024 }, (_, slot) => ({
   slots: [{ first: slot, last: slot }],
 })) as unknown as Topology['units'];
 
-it('finds the unit of an account as the ledger does, with a party and without', () => {
+it('finds the unit of an account as the ledger does, with a party and without', async () => {
   const below = (bits: bigint) => fc.bigInt({ min: 0n, max: 2n ** bits - 1n });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.oneof(below(64n), below(128n)), (id) => {
       const words = Uint32Array.from([0n, 32n, 64n, 96n], (bit) =>
         Number(BigInt.asUintN(32, id >> bit)),
@@ -35,10 +35,10 @@ it.each([
   expect(partyFor(UNITS, slot + 1, number)).toBe(party);
 });
 
-it('finds a party in any single slot, which keeps the number, and is the number if that will do', () => {
+it('finds a party in any single slot, which keeps the number, and is the number if that will do', async () => {
   const [units, numbers] = [fc.integer({ min: 1, max: 1_024 }), fc.bigInt(1n, 2n ** 48n - 1n)];
   const unitOf = (party: bigint) => unitOfAccount(UNITS, party << 64n);
-  fc.assert(
+  await fc.assert(
     fc.property(units, numbers, (unit, number) => {
       const party = partyFor(UNITS, unit, number);
       expect([unitOf(party), BigInt.asUintN(48, party)]).toEqual([unit, number]);

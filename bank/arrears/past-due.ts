@@ -207,7 +207,7 @@ async function ofInterest(
   const timing = timingOf(loan.contract);
   const pastDue = { days: 0, amount: 0n };
   let left = balance;
-  for (let page = first; left > 0n; ) {
+  for (let page = first; left > 0n;) {
     for (const row of page.transfers) {
       if (left === 0n || row.amount === 0n || (row.flags & NOT_POSTED) !== 0) continue;
       const unpaid = row.amount < left ? row.amount : left;

@@ -1,8 +1,8 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { pack, unpack } from './bits.ts';
 
-it('unpacks what was packed, wherever a field of up to 53 bits lies', () => {
+it('unpacks what was packed, wherever a field of up to 53 bits lies', async () => {
   const field = fc.tuple(fc.integer({ min: 1, max: 53 }), fc.bigInt(0n, 2n ** 53n - 1n));
   const roundTrip = fc.property(fc.array(field, { maxLength: 10 }), (fields) => {
     const layout = Object.fromEntries(fields.map(([bits], i) => [`f${i}`, bits]));
@@ -11,5 +11,5 @@ it('unpacks what was packed, wherever a field of up to 53 bits lies', () => {
     );
     expect(unpack(layout, pack(layout, values))).toEqual(values);
   });
-  fc.assert(roundTrip, { seed: 1 });
+  await fc.assert(roundTrip, { seed: 1 });
 });

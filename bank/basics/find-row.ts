@@ -14,7 +14,7 @@ export async function findRow(
   query: AccountTransfersQuery,
   test: (row: AccountTransfer) => boolean,
 ): Promise<AccountTransfer | undefined> {
-  for (let page = await client.accountTransfers(account, { ...query, limit: FIRST_ROWS }); ; ) {
+  for (let page = await client.accountTransfers(account, { ...query, limit: FIRST_ROWS }); ;) {
     const { transfers, nextPageToken: pageToken } = page;
     const found = transfers.find(test);
     if (found !== undefined || pageToken === null) return found;

@@ -65,7 +65,7 @@ async function readLoans({ institution, unit, contract }: Loan): Promise<number>
   const query = { unit, at, ledger: ledger.number, code: BorrowerCode.principal, limit: PAGE_ROWS };
   const endMs = performance.now() + READING_MS;
   let loans = 0;
-  for (let pageToken: Uint8Array | null = null; performance.now() < endMs; ) {
+  for (let pageToken: Uint8Array | null = null; performance.now() < endMs;) {
     const page: Page<Account> = await client.accountPage({
       ...query,
       ...(pageToken && { pageToken }),

@@ -83,7 +83,7 @@ export async function* accountPages(
   client: EvenkeelClient,
   query: AccountQuery,
 ): AsyncGenerator<readonly Account[]> {
-  for (let page = await client.accountPage({ ...query, limit: PAGE_ROWS }); ; ) {
+  for (let page = await client.accountPage({ ...query, limit: PAGE_ROWS }); ;) {
     yield page.rows;
     if (page.nextPageToken === null) return;
     page = await client.accountPage({ ...query, limit: PAGE_ROWS, pageToken: page.nextPageToken });

@@ -331,7 +331,7 @@ export async function recordClose(
   epoch: number,
 ): Promise<boolean> {
   const { controlRecords, firstDay } = institution;
-  for (let left = days; ; ) {
+  for (let left = days; ;) {
     const { day } = left[0]!;
     const before = day > firstDay ? await controlRecords.closed(day - 1) : null;
     const { entries, count } = chainOf(left, before, epoch);

@@ -88,7 +88,7 @@ function postingsOf(
   const contract = { product: terms.product, firstDay: start, maturity, fixedRate: null };
   const [all, rules] = [[terms], terms.deposit!];
   const postings: PostedInterest[] = [];
-  for (let [from, opening, carried] = [start, amount, 0n]; from < maturity; ) {
+  for (let [from, opening, carried] = [start, amount, 0n]; from < maturity;) {
     const to = postingDayAfter(contract, rules, from) - 1;
     const gross = rounded(
       carried + earnedOver(all, contract, { opening, movements: [] }, from, to),

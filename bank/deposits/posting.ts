@@ -153,7 +153,7 @@ export function postingsUpTo(
 ): { postings: DepositPosting[]; after: DepositState } {
   const postings: DepositPosting[] = [];
   const isPaidOut = state.deposit.rules.payOut || state.hasEnded;
-  for (let after = state; ; ) {
+  for (let after = state; ;) {
     const posting = postingAfter(after, last, terms);
     if (posting === null) return { postings, after };
     postings.push(posting);

@@ -208,7 +208,7 @@ function importedStateOf(agreement: Agreement, imported: ImportDetails, day: Day
 async function wholeHistory(loan: Loan, first: AccountTransfers): Promise<LoanHistory> {
   const { client } = loan.institution;
   const transfers = [...first.transfers];
-  for (let pageToken = first.nextPageToken; pageToken !== null; ) {
+  for (let pageToken = first.nextPageToken; pageToken !== null;) {
     const page = await client.accountTransfers(first.account.id, { pageToken });
     transfers.push(...page.transfers);
     pageToken = page.nextPageToken;

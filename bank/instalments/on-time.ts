@@ -83,7 +83,7 @@ async function balanceAt(loan: Loan, day: Day, cut: bigint): Promise<bigint> {
   const query = { from: cut + 1n, reversed: true };
   try {
     let page = await client.accountTransfers(id, query);
-    for (let balance = -debitBalance(page.account); ; ) {
+    for (let balance = -debitBalance(page.account); ;) {
       for (const row of page.transfers) {
         const isTaken = row.code === TransferCode.payment && isBanksTransfer(row);
         if (isTaken && row.userData32 === day) continue;

@@ -1,5 +1,5 @@
 // Random lives of loans, on books that are only sums. `.ci/long loans` runs 10,000.
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { id } from '../../client/id.ts';
 import type { Account, NewTransfer } from '../../client/index.ts';
@@ -96,7 +96,7 @@ class Books {
 
   /** Each day has its total, and then the day's work collects if the borrower `pays`. */
   liveTo(day: number, pays: boolean): void {
-    for (let next = this.amortization.nextDue; this.today < day; ) {
+    for (let next = this.amortization.nextDue; this.today < day;) {
       const { terms, pricing } = this.state;
       this.totals += this.of('principal') * costOfDays(terms, pricing, this.today, this.today);
       this.today += 1;
@@ -383,6 +383,8 @@ it('leaves no cent overdue if new terms meet deferred interest and prepaid inter
   });
 });
 
-it('ends at 0 without arrears if the printed schedule is paid on time or early, and has earned what was paid', () => {
-  fc.assert(fc.property(lives, live), { numRuns: process.env.EVENKEEL_EXHAUSTIVE ? 10_000 : 60 });
+it('ends at 0 without arrears if the printed schedule is paid on time or early, and has earned what was paid', async () => {
+  await fc.assert(fc.property(lives, live), {
+    numRuns: process.env.EVENKEEL_EXHAUSTIVE ? 10_000 : 60,
+  });
 }, 1_800_000);

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { daysFrom, parseDay, partsOf } from '../basics/dates.ts';
 import { EXACT_UNIT, endOfCharge, interestOf, rounded } from './accrual.ts';
@@ -51,9 +51,9 @@ describe('a published loan of 240,000 at 8.25 %', () => {
   });
 });
 
-it('a correction adds the interest of the days since its value date', () => {
+it('a correction adds the interest of the days since its value date', async () => {
   const someDay = fc.integer({ min: 20_000, max: 20_100 });
-  fc.assert(
+  await fc.assert(
     fc.property(
       fc.constantFrom(...DAY_COUNTS),
       someDay,

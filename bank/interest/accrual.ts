@@ -93,7 +93,7 @@ export function costOfDays(
   const { product, overrides } = pricing;
   const timing = timingOf(pricing);
   let exact = 0n;
-  for (let day = first; day <= last; ) {
+  for (let day = first; day <= last;) {
     const found = termsOn(terms, product, day);
     const next = terms.find((one) => one.product === product && one.from > day);
     const period = periodAt(timing, indexOn(timing, day));

@@ -39,7 +39,7 @@ export async function nextVersion(loan: Facility): Promise<LoanVersion> {
   const query = { code: TransferCode.turn, reversed: true, limit: 1 };
   const { client } = loan.institution;
   const account = loan.account('undrawn');
-  for (let page = await client.accountTransfers(account, query); ; ) {
+  for (let page = await client.accountTransfers(account, query); ;) {
     // Another program may use the same transfer code, so also check that the id has the bank's
     // form.
     const last = page.transfers.find(({ id }) => isDerivedFrom(id, loan.openedOn));

@@ -54,7 +54,7 @@ export async function recordedUses(
   for (const [i, first] of (await client.statementPages(ids, query)).entries()) {
     const uses: OverdraftUse[] = [];
     const isFarEnough = ({ day, excess }: OverdraftUse) => day <= firsts[i]! && excess === 0n;
-    for (let page = first; ; ) {
+    for (let page = first; ;) {
       for (const { id, userData32: day, userData64: excess, userData128: amount } of page.transfers)
         if (day > 0 && isDerivedFrom(id, day)) uses.push({ day, amount, excess });
       const pageToken = page.nextPageToken;

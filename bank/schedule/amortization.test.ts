@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { parseDay } from '../basics/dates.ts';
 import { DAY_COUNTS } from '../interest/day-count.ts';
@@ -116,7 +116,7 @@ const payments = fc.array(fc.tuple(fc.nat(70), fc.bigInt(1n, 500_00n), fc.boolea
   maxLength: 12,
 });
 
-it('allocates the whole principal, and ends with the pay-off, whatever is paid when', () => {
+it('allocates the whole principal, and ends with the pay-off, whatever is paid when', async () => {
   const holds = fc.property(
     agreements,
     rates,
@@ -161,10 +161,10 @@ it('allocates the whole principal, and ends with the pay-off, whatever is paid w
       expect([ended.amortization.payOff, ended.amortization.due]).toEqual([0n, 0n]);
     },
   );
-  fc.assert(holds, { numRuns: 400 });
+  await fc.assert(holds, { numRuns: 400 });
 });
 
-it('gives the same result from a checkpoint as from the payout', () => {
+it('gives the same result from a checkpoint as from the payout', async () => {
   const holds = fc.property(agreements, rates, principals, (agreement, rates, principal) => {
     const whole = new Amortization(agreement, rates, agreement.start, principal);
     let resumed = new Amortization(agreement, rates, agreement.start, principal);
@@ -178,13 +178,13 @@ it('gives the same result from a checkpoint as from the payout', () => {
     }
     expect(resumed.payOff).toBe(0n);
   });
-  fc.assert(holds, { numRuns: 300 });
+  await fc.assert(holds, { numRuns: 300 });
 });
 
 const sizesIn = (amortization: Amortization) =>
   amortization.finish().map((row) => row.principal + row.interest);
 
-it('lets no borrower fall behind who pays the printed instalments early', () => {
+it('lets no borrower fall behind who pays the printed instalments early', async () => {
   const habits = fc.array(fc.tuple(fc.nat(100), fc.integer({ min: 1, max: 4 })), {
     minLength: 14,
     maxLength: 14,
@@ -212,7 +212,7 @@ it('lets no borrower fall behind who pays the printed instalments early', () => 
         return amortization;
       };
       let today = agreement.start;
-      for (let paid = 0; paid < agreement.count; ) {
+      for (let paid = 0; paid < agreement.count;) {
         const [daysEarly, many] = habits[paid]!;
         today = Math.max(today, dueDay(agreement, paid + 1) - daysEarly);
         const printed = readsAgain ? courseOn(today) : courseOn(agreement.start - 1);
@@ -223,7 +223,7 @@ it('lets no borrower fall behind who pays the printed instalments early', () => 
       }
     },
   );
-  fc.assert(holds, { numRuns: 300 });
+  await fc.assert(holds, { numRuns: 300 });
 });
 
 describe('a long loan', () => {
@@ -249,7 +249,7 @@ describe('a long loan', () => {
     expect(sizes.filter((size) => size === 0n || far(size) > sizes[0]!)).toEqual([]);
   };
 
-  it('has no instalment of 0, and none that is 5% away from the first', () => {
+  it('has no instalment of 0, and none that is 5% away from the first', async () => {
     const holds = fc.property(loans, ({ asked, count, rate, principal }) => {
       const agreement = { ...asked, count };
       const amortization = new Amortization(
@@ -260,10 +260,10 @@ describe('a long loan', () => {
       );
       expectEven(partsOf(amortization, agreement, agreement.interestOnly));
     });
-    fc.assert(holds, { numRuns: 80 });
+    await fc.assert(holds, { numRuns: 80 });
   });
 
-  it('has no instalment of 0 or 5% off after a new rate either', () => {
+  it('has no instalment of 0 or 5% off after a new rate either', async () => {
     const holds = fc.property(loans, fc.nat(400_000), ({ asked, count, rate, principal }, next) => {
       const agreement = { ...asked, count, balloon: 0n };
       const rates = [
@@ -274,7 +274,7 @@ describe('a long loan', () => {
         partsOf(new Amortization(agreement, rates, agreement.start, principal), agreement, 20),
       );
     });
-    fc.assert(holds, { numRuns: 40 });
+    await fc.assert(holds, { numRuns: 40 });
   });
 
   const MORTGAGE: Agreement = {
@@ -309,7 +309,7 @@ describe('a long loan', () => {
   });
 });
 
-it('is unchanged on the day of the switch to rules version 2, whatever was paid', () => {
+it('is unchanged on the day of the switch to rules version 2, whatever was paid', async () => {
   const holds = fc.property(
     agreements,
     rates,
@@ -332,7 +332,7 @@ it('is unchanged on the day of the switch to rules version 2, whatever was paid'
       expect(switched).toEqual(unswitched);
     },
   );
-  fc.assert(holds, { numRuns: 300 });
+  await fc.assert(holds, { numRuns: 300 });
 });
 
 const MONTHLY: Agreement = {

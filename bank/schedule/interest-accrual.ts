@@ -124,7 +124,7 @@ class Timetable {
    */
   costOf(rate: number, from: Day, to: Day, index: number = indexOn(this.timing, from)): bigint {
     let cost = 0n;
-    for (let day = from, period = periodAt(this.timing, index); day < to; ) {
+    for (let day = from, period = periodAt(this.timing, index); day < to;) {
       if (day === period.end) period = periodAt(this.timing, ++index);
       const edges = this.#pauses.flat().filter((one) => one > day);
       const next = Math.min(to, period.end, ...edges);

@@ -1,7 +1,7 @@
 // What a borrower expects of any loan, whatever its rules are. `.ci/long loans` tries many more
 // lives.
 
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { max, min } from '../basics/bigint.ts';
 import type { Day } from '../basics/dates.ts';
@@ -152,7 +152,7 @@ function sentFor(
   });
 }
 
-it('costs nothing more to pay what was asked, by the day on which it was asked', () => {
+it('costs nothing more to pay what was asked, by the day on which it was asked', async () => {
   const holds = fc.property(loans, ways, (loan, ways) => {
     const asked = askedOf(new Life(loan));
     const sent = sentFor(loan, asked, ways, START);
@@ -160,10 +160,10 @@ it('costs nothing more to pay what was asked, by the day on which it was asked',
     expect([life.amortization.payOff, life.amortization.lateness.charged]).toEqual([0n, 0n]);
     expect(life.cost).toBeLessThanOrEqual(sum(asked) - loan.principal);
   });
-  fc.assert(holds, RUNS);
+  await fc.assert(holds, RUNS);
 });
 
-it('leaves each instalment as late as it would be if there were no late charges', () => {
+it('leaves each instalment as late as it would be if there were no late charges', async () => {
   const holds = fc.property(loans, habits, (loan, habit) => {
     const sent = sentBy(loan, habit).map((one) => ({ ...one, isRepayment: false }));
     const [strict, lenient] = [new Life(loan, sent), new Life({ ...loan, late: undefined }, sent)];
@@ -174,10 +174,10 @@ it('leaves each instalment as late as it would be if there were no late charges'
       expect(one).toBe(other);
     }
   });
-  fc.assert(holds, RUNS);
+  await fc.assert(holds, RUNS);
 });
 
-it('charges a borrower who was late nothing more once the instalments come as they are asked', () => {
+it('charges a borrower who was late nothing more once the instalments come as they are asked', async () => {
   const holds = fc.property(loans, habits, fc.nat(90), ways, (loan, habit, when, ways) => {
     const today = dayAt(loan, when);
     const past = sentBy(loan, habit).filter(({ day }) => day <= today);
@@ -194,7 +194,7 @@ it('charges a borrower who was late nothing more once the instalments come as th
     const sent = sentFor(loan, askedOf(caughtUp([])), plain, today + 1);
     expect(caughtUp(sent).to(lastDueOf(loan) + 5).amortization.lateness.charged).toBe(charged);
   });
-  fc.assert(holds, RUNS);
+  await fc.assert(holds, RUNS);
 });
 
 /**
@@ -205,7 +205,7 @@ function hasMorePrincipal(one: Amortization, other: Amortization): boolean {
   return one.owed.principal > other.owed.principal || overdue(one) > overdue(other);
 }
 
-it('never costs more to pay earlier or more', () => {
+it('never costs more to pay earlier or more', async () => {
   const better = fc.tuple(fc.nat(), fc.nat(30), fc.constantFrom(0n, 1n, 20_00n, 3_000_00n));
   const holds = fc.property(loans, habits, better, (loan, habit, [which, daysEarlier, more]) => {
     // One way for all: a repayment before a due day would leave money idle on the current account.
@@ -232,7 +232,7 @@ it('never costs more to pay earlier or more', () => {
     const excepted = isExcepted ? 1n + (was.cost * rates) / 360_000_000n : 0n;
     expect(is.cost).toBeLessThanOrEqual(was.cost + excepted);
   });
-  fc.assert(holds, RUNS);
+  await fc.assert(holds, RUNS);
 });
 
 it('settles interest by an early repayment, where the same money lowers the principal in arrears', () => {
@@ -269,7 +269,7 @@ const concessions = fc.oneof(
   fc.record({ rate: fc.constantFrom(0, 50, 99) }),
 );
 
-it('makes nothing due sooner by a holiday, a pause or a lower rate', () => {
+it('makes nothing due sooner by a holiday, a pause or a lower rate', async () => {
   const holds = fc.property(loans, habits, fc.nat(99), concessions, (loan, habit, when, terms) => {
     const day = dayAt(loan, when);
     const change: Change = {
@@ -296,10 +296,10 @@ it('makes nothing due sooner by a holiday, a pause or a lower rate', () => {
     const largest = was.map(({ amount }) => amount).reduce(max);
     expect(is.at(-1)!.amount).toBeLessThanOrEqual(largest + added + longer);
   });
-  fc.assert(holds, RUNS);
+  await fc.assert(holds, RUNS);
 });
 
-it('quotes for a later day what is owed then', () => {
+it('quotes for a later day what is owed then', async () => {
   const holds = fc.property(
     loans,
     habits,
@@ -318,10 +318,10 @@ it('quotes for a later day what is owed then', () => {
       expect(quoted!.amortization.payOff).toBe(lived!.to(today + days).amortization.payOff);
     },
   );
-  fc.assert(holds, RUNS);
+  await fc.assert(holds, RUNS);
 });
 
-it('keeps a waiver with its fee, whatever turns out to have been paid before', () => {
+it('keeps a waiver with its fee, whatever turns out to have been paid before', async () => {
   const holds = fc.property(loans, habits, fc.nat(110), fc.nat(), (loan, habit, when, which) => {
     const today = dayAt(loan, when);
     const lifeOf = (sent: readonly Sent[]) => {
@@ -339,5 +339,5 @@ it('keeps a waiver with its fee, whatever turns out to have been paid before', (
     expect(waived.map(({ name }) => name)).toEqual(left > 0n ? [meant.name] : []);
     expect(cost - life.cost).toBe(min(left, meant.amount));
   });
-  fc.assert(holds, RUNS);
+  await fc.assert(holds, RUNS);
 });

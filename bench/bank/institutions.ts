@@ -73,7 +73,9 @@ async function run(client: EvenkeelClient, options: InstitutionsOptions) {
   await inParallel(all, AT_ONCE, openLoans);
 
   const closing = { day: FIRST_DAY, withMissed: false, nowMs: Date.now() };
-  const work = async (one: Institution) => void (await Array.fromAsync(workDays(one)));
+  const work = async (one: Institution) => {
+    await Array.fromAsync(workDays(one));
+  };
   const before = await digestsOf(client);
   const closeOne = await step('closing a day of one', async () => {
     await closeDay([first], closing);

@@ -128,7 +128,7 @@ function seal(epoch: number): void {
     machine.writtenBack(machine.index);
     while (log.openSeal === null) log.follow(books, 4_096);
     log.continueSeal(accounts);
-    for (let isMore = true; isMore; ) isMore = store.shrink();
+    for (let isMore = true; isMore;) isMore = store.shrink();
   }
 }
 

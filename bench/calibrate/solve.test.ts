@@ -1,13 +1,13 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { type CostSample, meanError, predicted, solveCosts } from './solve.ts';
 
 const NAMES = ['a', 'b', 'c'] as const;
 
 describe('costs fitted to samples', () => {
-  it('are recovered from exact samples', () => {
+  it('are recovered from exact samples', async () => {
     const cost = fc.double({ min: 0, max: 100, noNaN: true });
-    fc.assert(
+    await fc.assert(
       fc.property(cost, cost, cost, (a, b, c) => {
         const costs = { a: a + 1, b, c };
         const counts = [

@@ -27,7 +27,7 @@ export async function openLoop(
 ): Promise<void> {
   const perMs = perSecond / 1_000;
   const startMs = performance.now();
-  for (let sent = 0; sent < count && signal?.aborted !== true; ) {
+  for (let sent = 0; sent < count && signal?.aborted !== true;) {
     // The first request is due at the start.
     const due = Math.min(count, 1 + Math.floor((performance.now() - startMs) * perMs));
     const pauseMs = performance.now() + BURST_MS_MAX;

@@ -156,7 +156,7 @@ export function* basePartsOf(base: StoredBase): Generator<BasePart> {
   yield slots;
   const slotsTile = Math.floor(readSafeU64(slots.words, 0) / TILE_HASHES);
   yield part(BasePartKind.tile, 0, slotsTile);
-  for (let epoch = seal.epoch, last = slotsTile; epoch > 0; ) {
+  for (let epoch = seal.epoch, last = slotsTile; epoch > 0;) {
     const older = part(BasePartKind.seal, 0, epoch);
     const { leaf, record } = readBaseSeal(older.words);
     const tile = Math.floor(leaf / TILE_HASHES);

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { ChangingTree, type NodeRow, ROW_NODES } from './changing-tree.ts';
 import { root } from './testing/expected-seal.ts';
@@ -31,12 +31,12 @@ class NumberRow implements NodeRow {
   }
 }
 
-test('its root equals the root over all leaves, whichever leaves are added or changed', () => {
+test('its root equals the root over all leaves, whichever leaves are added or changed', async () => {
   const changes = fc.record({
     added: fc.oneof(fc.nat(20), fc.nat(300), fc.nat(9_000)),
     changed: fc.array(fc.nat(), { maxLength: 20 }),
   });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(changes, { minLength: 1, maxLength: 6 }), (steps) => {
       const row = new NumberRow();
       const tree = new ChangingTree(row);

@@ -41,7 +41,7 @@ export class Frontier {
   }
 
   add(records: Uint32Array): void {
-    for (let at = 0; at < records.length; ) {
+    for (let at = 0; at < records.length;) {
       const left = (records.length - at) / AUDIT_RECORD_WORDS;
       let count = SUBTREE_MAX;
       while (count > left || this.#size % count !== 0) count /= 2;

@@ -1,19 +1,19 @@
 import { createHash } from 'node:crypto';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { HASHER_START, Hasher } from './hasher.ts';
 
 const LANES = [4, 8] as const;
 
-test.each(LANES)('hashes in %i lanes are those of node:crypto', (lanes) => {
+test.each(LANES)('hashes in %i lanes are those of node:crypto', async (lanes) => {
   const hasher = new Hasher(lanes);
   const lengths = fc.constantFrom(0, 48, 64, 112, 128, 176, 240, 256);
-  fc.assert(
+  await fc.assert(
     fc.property(
       lengths,
       fc.nat(255),
       fc.nat(33),
-      fc.infiniteStream(fc.nat(255)),
+      fc.iterator(fc.nat(255), { minLength: Infinity }),
       (length, prefix, count, byte) => {
         const messages = Uint8Array.from({ length: length * count }, () => byte.next().value!);
         const from = HASHER_START;

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import {
   AUDIT_RECORD_WORDS,
@@ -76,8 +76,8 @@ test('a unit without accounts is sealed too, with the roots of empty trees', () 
   expect([again.size, again.accountCount]).toEqual([1, 0]);
 });
 
-test('leaves, states and seals are what the format says', () => {
-  fc.assert(
+test('leaves, states and seals are what the format says', async () => {
+  await fc.assert(
     fc.property(fc.integer(), fc.integer({ min: 1, max: 500 }), (seed, steps) => {
       const random = new Random(seed);
       const books = new MadeBooks(random);
@@ -111,8 +111,8 @@ test('leaves, states and seals are what the format says', () => {
   );
 });
 
-test('a log that resumes at a seal continues as if it had never stopped', () => {
-  fc.assert(
+test('a log that resumes at a seal continues as if it had never stopped', async () => {
+  await fc.assert(
     fc.property(fc.integer(), fc.integer({ min: 1, max: 600 }), (seed, steps) => {
       const random = new Random(seed);
       const books = new MadeBooks(random);

@@ -225,7 +225,7 @@ export class AuditLog {
    */
   #add(records: Uint32Array, count: number): void {
     const salts = saltsFrom(this.#saltKey, this.size, count);
-    for (let first = 0; first < count; ) {
+    for (let first = 0; first < count;) {
       const added = Math.min(this.#leaves.free, count - first);
       const hashes = this.#leaves.add(records, first, added, salts);
       this.#postings.add(records, first, added, hashes);

@@ -1,5 +1,5 @@
 import { hash } from 'node:crypto';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { formatCheckpoint, parseCheckpoint } from './checkpoint.ts';
 import { cosign } from './cosignature.ts';
@@ -129,11 +129,11 @@ describe('checkpoints', () => {
 describe('cosignatures', () => {
   const text = formatCheckpoint({ origin: log.name, size: 7, root: seed(9) });
 
-  it('carry their time, and cover every byte of the text', () => {
+  it('carry their time, and cover every byte of the text', async () => {
     const note = { text, signatures: [cosign(text, witnesses[0]!, 1_679_315_147)] };
     const read = parseNote(formatNote(note));
     expect(signersOf(read, witnesses)).toEqual([{ key: witnesses[0], timeS: 1_679_315_147 }]);
-    fc.assert(
+    await fc.assert(
       fc.property(fc.nat(text.length - 2), (at) => {
         const other = `${text.slice(0, at)}~${text.slice(at + 1)}`;
         expect(() => signersOf({ ...read, text: other }, witnesses)).toThrow(/is wrong/);

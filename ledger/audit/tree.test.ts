@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { leafHash, nodeHash, sha256 } from './hash.ts';
 import { MemoryHashes } from './memory-hashes.ts';
@@ -59,8 +59,8 @@ test('roots at any size are those of the definition', () => {
   expect(hex(rootAt(tree, MANY))).toBe(hex(mth(LEAVES)));
 });
 
-test('inclusion proofs are those of the definition, and hold for their leaf, index, size and root alone', () => {
-  fc.assert(
+test('inclusion proofs are those of the definition, and hold for their leaf, index, size and root alone', async () => {
+  await fc.assert(
     fc.property(anySize, fc.nat(), fc.nat(), (size, anyIndex, anyOther) => {
       const index = anyIndex % size;
       const other = anyOther % size;
@@ -79,8 +79,8 @@ test('inclusion proofs are those of the definition, and hold for their leaf, ind
   );
 });
 
-test('consistency proofs are those of the definition, and hold for their two trees alone', () => {
-  fc.assert(
+test('consistency proofs are those of the definition, and hold for their two trees alone', async () => {
+  await fc.assert(
     fc.property(anySize, fc.nat(), fc.nat(), (size, anyOld, anyOther) => {
       const old = (anyOld % size) + 1;
       const other = (anyOther % size) + 1;
@@ -99,8 +99,8 @@ test('consistency proofs are those of the definition, and hold for their two tre
   );
 });
 
-test('a frontier is enough to follow the root over later leaves', () => {
-  fc.assert(
+test('a frontier is enough to follow the root over later leaves', async () => {
+  await fc.assert(
     fc.property(anySize, (size) => {
       const frontier = frontierAt(tree, size);
       expect(frontier).toHaveLength(size.toString(2).replaceAll('0', '').length);

@@ -97,7 +97,7 @@ export function consistencyProof(store: HashStore, oldSize: number, size: number
  */
 export function frontierAt(store: HashStore, size: number): Uint8Array[] {
   const roots: Uint8Array[] = [];
-  for (let from = 0; from < size; ) {
+  for (let from = 0; from < size;) {
     const length = powerOfTwoUpTo(size - from);
     roots.push(rootOf(store, from, from + length));
     from += length;
@@ -115,7 +115,7 @@ export function* multiproof(
   size: number,
 ): Generator<Uint8Array> {
   const ends = size > 0 ? [size] : [];
-  for (let from = 0, next = 0; ends.length > 0; ) {
+  for (let from = 0, next = 0; ends.length > 0;) {
     const to = ends.at(-1)!;
     const isBeside = next === numbers.length || numbers[next]! >= to;
     if (!isBeside && to - from > 1) {

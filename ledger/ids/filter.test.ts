@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { IdFilter } from './filter.ts';
 
@@ -20,8 +20,8 @@ function maybes(filter: IdFilter, from: number, to: number, word: number): numbe
 }
 
 describe('the Bloom filter of evicted ids', () => {
-  it('has no false negatives, whatever its memory limit', () => {
-    fc.assert(
+  it('has no false negatives, whatever its memory limit', async () => {
+    await fc.assert(
       fc.property(
         fc.integer(),
         fc.integer({ min: 0, max: 4_096 }),

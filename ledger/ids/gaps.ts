@@ -79,7 +79,7 @@ export class IdGaps {
 
   #endingAfter(id: Uint32Array, at: number): number {
     let from = 0;
-    for (let end = this.#end / GAP_WORDS; from < end; ) {
+    for (let end = this.#end / GAP_WORDS; from < end;) {
       const middle = (from + end) >>> 1;
       if (greater(this.#words, middle * GAP_WORDS + END, id, at)) end = middle;
       else from = middle + 1;

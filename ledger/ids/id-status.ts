@@ -308,7 +308,7 @@ export class KnownIds {
    */
   evict(rowsStored: number, failedIdsStored: number): void {
     const { rows, failedIds } = this;
-    for (let excess = rows.count + failedIds.count - this.#residentMax; excess > 0; ) {
+    for (let excess = rows.count + failedIds.count - this.#residentMax; excess > 0;) {
       const mayDropFailedId = failedIds.begin < failedIdsStored;
       const most = Math.min(excess, rowsStored - rows.begin, TOUCHED_ROWS);
       const count = mayDropFailedId ? this.#rowsBeforeFailedId(most) : most;

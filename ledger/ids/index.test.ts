@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { InvariantError } from '../invariant.ts';
 import { idWords } from '../testing/records.ts';
@@ -42,14 +42,14 @@ class Ids {
 }
 
 describe('the id index', () => {
-  it('finds what was added and not removed, and nothing else', () => {
+  it('finds what was added and not removed, and nothing else', async () => {
     // There are few ids, so that they come and go. In some runs their high words alone differ.
     const id = fc.tuple(fc.bigInt({ min: 0n, max: 400n }), fc.constantFrom(0n, 32n, 96n));
     const step = fc.tuple(
       fc.boolean(),
       id.map(([n, shift]) => n << shift),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(
         fc.integer(),
         fc.array(step, { maxLength: 1_500, size: 'max' }),

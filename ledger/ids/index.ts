@@ -173,7 +173,7 @@ function insert(slots: Int32Array, mask: number, hash: number, value: number): v
  */
 function closeHole(slots: Int32Array, mask: number, at: number): void {
   let hole = at;
-  for (let probe = (hole + 1) & mask; slots[probe * SLOT_WORDS + 1] !== 0; ) {
+  for (let probe = (hole + 1) & mask; slots[probe * SLOT_WORDS + 1] !== 0;) {
     const from = probe * SLOT_WORDS;
     const wanted = slots[from]! & mask;
     // An entry may move only if the hole is not before its home slot.

@@ -258,7 +258,7 @@ function prepareAll(
   results: ResultWriter,
 ): void {
   state.isImport = hasAny(subBatch.flags, SubBatchFlag.imported);
-  for (let i = 0; i < subBatch.count; ) {
+  for (let i = 0; i < subBatch.count;) {
     const members = requestedMembers(subBatch, words, i, event);
     prepareChain(state, members, null, results);
     i += members.count;

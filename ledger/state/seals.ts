@@ -76,7 +76,7 @@ export class Seals {
   }
 
   load(rows: Uint32Array): void {
-    for (let at = 0; at < rows.length; ) {
+    for (let at = 0; at < rows.length;) {
       const chunks = rows[at + SealRowWord.chunks]!;
       const seal = new Uint32Array(chunks * SEAL_CHUNK_WORDS);
       for (let chunk = 0; chunk < chunks; chunk += 1, at += SEAL_ROW_WORDS) {

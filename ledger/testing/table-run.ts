@@ -47,7 +47,7 @@ class CaseRun {
   }
 
   run(lines: readonly TableLine[]): void {
-    for (let i = 0; i < lines.length; ) {
+    for (let i = 0; i < lines.length;) {
       const from = i;
       const kind = kindOf(lines[i]!);
       if (kind !== null) {

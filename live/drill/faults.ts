@@ -90,7 +90,7 @@ export class LiveFaults {
   async run(faults: readonly TimedFault[], signal: AbortSignal): Promise<void> {
     const steps = edgesOf(faults);
     const begun = new Map<TimedFault, StartedFault>();
-    for (let at = 0; at < steps.length && !signal.aborted; ) {
+    for (let at = 0; at < steps.length && !signal.aborted;) {
       const { atMs } = steps[at]!;
       const together = steps.slice(at).filter((step) => step.atMs <= atMs + TOGETHER_MS);
       at += together.length;

@@ -157,7 +157,9 @@ export class LivePromotion {
     const args = [...words, '--config', configFileOf(this.#far.folder), '--json', ...flags];
     const child = spawn(file, args, { stdio: ['ignore', 'pipe', 'pipe'], env: childEnvironment() });
     // A second SIGTERM would end the command without cleanup.
-    const end = (): void => void (child.killed || child.kill('SIGTERM'));
+    const end = (): void => {
+      if (!child.killed) child.kill('SIGTERM');
+    };
     signal?.addEventListener('abort', end);
     const lines: string[] = [];
     for (const input of [child.stdout, child.stderr]) {

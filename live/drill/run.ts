@@ -195,7 +195,7 @@ class LiveRun {
    * because a slow start is not a finding of the drill.
    */
   async #awaitLeaders(resting = this.#engine.resting): Promise<void> {
-    for (const startMs = performance.now(); performance.now() < startMs + LEADERS_MS_MAX; ) {
+    for (const startMs = performance.now(); performance.now() < startMs + LEADERS_MS_MAX;) {
       const away = unsettledUnits(resting, this.#engine.views);
       if (away.length === 0) return;
       this.#healing.signal.throwIfAborted();

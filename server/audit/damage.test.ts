@@ -287,7 +287,9 @@ function outcomeOf(log: number, table: string, kind: DamageKind, round: number):
 
 describe('a damaged page of a store changes no export, and needs no operator', () => {
   const counts: Record<string, Record<string, number>> = {};
-  afterAll(() => void (IS_EXHAUSTIVE && process.stdout.write(`${JSON.stringify(counts)}\n`)));
+  afterAll(() => {
+    if (IS_EXHAUSTIVE) process.stdout.write(`${JSON.stringify(counts)}\n`);
+  });
   const targets = [0, 1].flatMap((log) => {
     const tables = inFile<string>(sound.file(log), 'SELECT name FROM sqlite_schema');
     return [...tables, 'sqlite_schema', 'WAL', 'any page'].map((table) => [log, table] as const);

@@ -1,9 +1,9 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { parseJson } from './json-text.ts';
 
-test('any JSON without a repeated key is parsed as JSON.parse does', () => {
-  fc.assert(
+test('any JSON without a repeated key is parsed as JSON.parse does', async () => {
+  await fc.assert(
     fc.property(fc.json({ maxDepth: 6 }), (text) => {
       expect(parseJson(text)).toEqual(JSON.parse(text));
     }),

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { findKnee, keepsUp, type RateResult } from './knee.ts';
 
@@ -21,8 +21,8 @@ function upTo(capacity: number): (perSecond: number) => RateResult {
   });
 }
 
-test('the knee is the highest sustained rate, to the requested precision', () => {
-  fc.assert(
+test('the knee is the highest sustained rate, to the requested precision', async () => {
+  await fc.assert(
     fc.property(fc.integer({ min: 20, max: 400_000 }), (capacity) => {
       const knee = findKnee(upTo(capacity), BOUNDS)!;
       expect(knee.offeredPerSecond).toBeLessThanOrEqual(capacity);

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { RunPlan, TimedFault } from './plan.ts';
 import { shrink } from './shrink.ts';
@@ -50,8 +50,8 @@ const has = (plan: RunPlan, i: number) =>
   plan.faults.some(({ atMs }) => atMs === PLAN.faults[i]!.atMs);
 
 describe('shrinking a failing plan', () => {
-  it('leaves only the faults that the failure needs, whichever they are', () => {
-    fc.assert(
+  it('leaves only the faults that the failure needs, whichever they are', async () => {
+    await fc.assert(
       fc.property(fc.uniqueArray(fc.nat(11), { minLength: 0, maxLength: 4 }), (needed) => {
         const { plan, tries } = smallest(PLAN, (tried) => needed.every((i) => has(tried, i)));
         expect(plan.faults.map(({ atMs }) => atMs)).toEqual(

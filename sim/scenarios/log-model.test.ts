@@ -1,11 +1,11 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { votersOnly } from '../../consensus/membership.ts';
 import { type Entry, EntryKind } from '../../consensus/types.ts';
 import { dump, LogRun, seededRandom } from '../testing/log-run.ts';
 
 describe('the log, compared with its model', () => {
-  it('shows what was appended at once, buffered, cached or read back, and again after a restart', () => {
+  it('shows what was appended at once, buffered, cached or read back, and again after a restart', async () => {
     const property = fc.property(
       fc.integer(),
       fc.constantFrom(0, 300, 5_000, 1e9),
@@ -31,7 +31,7 @@ describe('the log, compared with its model', () => {
         expect(dump(run.log)).toBe(whole);
       },
     );
-    fc.assert(property, { numRuns: 60 });
+    await fc.assert(property, { numRuns: 60 });
   });
 
   it('hands out a prefix within the byte limit, but at least one entry', () => {

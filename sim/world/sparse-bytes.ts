@@ -31,7 +31,7 @@ export class SparseBytes {
 
   read(from: number, to: number): Uint8Array {
     const bytes = new Uint8Array(Math.max(0, to - from));
-    for (let at = from; at < to; ) {
+    for (let at = from; at < to;) {
       const index = Math.floor(at / CHUNK_BYTES);
       const end = Math.min(to, (index + 1) * CHUNK_BYTES);
       const start = index * CHUNK_BYTES;
@@ -45,7 +45,7 @@ export class SparseBytes {
   write(offset: number, bytes: Uint8Array): void {
     const to = offset + bytes.length;
     this.#end = Math.max(this.#end, to);
-    for (let at = offset; at < to; ) {
+    for (let at = offset; at < to;) {
       const index = Math.floor(at / CHUNK_BYTES);
       const end = Math.min(to, (index + 1) * CHUNK_BYTES);
       this.#writable(index).set(

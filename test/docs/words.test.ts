@@ -1,6 +1,6 @@
 import { dirname } from 'node:path';
-import type { Node } from 'typescript/unstable/ast';
-import * as is from 'typescript/unstable/ast/is';
+import type { Node } from 'typescript/ast';
+import * as is from 'typescript/ast/is';
 import { expect, it } from 'vitest';
 import { checkoutFiles, lineAt, parse, readSources, type Sources } from '../sources.ts';
 

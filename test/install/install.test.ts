@@ -20,8 +20,7 @@ import { User } from './user.ts';
 const IS_EXHAUSTIVE = process.env.EVENKEEL_EXHAUSTIVE === '1';
 const SHORT_DRILL = '--duration 10s --rate 500';
 const TOOLS = [
-  { node: '22.19', npm: '10' },
-  { node: '24', npm: '11' },
+  { node: '26', npm: '11' },
   { node: '26', npm: '12' },
 ];
 const MATRIX = (['tarball', 'git'] as const).flatMap((source) =>
@@ -32,7 +31,7 @@ const { seed } = seededRandom('installs');
 const drawn = <T>(all: readonly T[]) => (IS_EXHAUSTIVE ? all : [all[seed % all.length]!]);
 const released = release(tempFolder(forFile()));
 
-test.each(drawn(MATRIX))('a project on Node $node installs from $source', async (tools) => {
+test.each(drawn(MATRIX))('a project with npm $npm installs from $source', async (tools) => {
   const user = new User();
   await user.gets(tools);
   const flags = tools.source === 'git' ? '--allow-git=root' : '';
@@ -58,7 +57,7 @@ test.each(drawn(MATRIX))('a project on Node $node installs from $source', async 
   });
 });
 
-test.each(drawn(TOOLS))('a lean checkout on Node $node runs, and stays lean', async (tools) => {
+test.each(drawn(TOOLS))('a lean checkout with npm $npm runs, and stays lean', async (tools) => {
   const user = new User();
   await user.gets(tools);
   await user.runs(`git clone ${released.repository} . && npm ci --omit=dev`);
@@ -100,9 +99,9 @@ test("the README's commands work as they are written", async () => {
   await user.runs(`ls ${/evenkeel-client-\S+\.tgz/.exec(README)![0]}`);
   await user.runs('npm install -g ./evenkeel-[0-9]*.tgz');
   await expect(user.runs('evenkeel up')).rejects.toThrow(
-    'ended with 1:\nevenkeel: needs Node 22 (from 22.19), 24 or later, and this is Node 20.',
+    'ended with 1:\nevenkeel: needs Node 26 or later, and this is Node 20.',
   );
-  await user.gets({ node: '24' });
+  await user.gets({ node: '26' });
   const drill = await user.runs(`cd && evenkeel drill run zone-loss ${SHORT_DRILL}`);
   expect(drill).toMatch(/(?<!npx) evenkeel drill run zone-loss --seed/);
 });

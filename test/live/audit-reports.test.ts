@@ -1,6 +1,6 @@
 import { cpSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { beforeAll, describe, expect, it } from 'vitest';
 import { SealedAccountWord } from '../../ledger/audit-layout.ts';
 import { BundleFixture } from '../../tools/audit-reports/testing/bundle-fixture.ts';
@@ -21,7 +21,7 @@ import { forFile, tempFolder } from './support/defer.ts';
 const defer = forFile();
 const folder = tempFolder(defer);
 const bundle = join(folder, 'bundle');
-const [books] = fc.sample(randomBooks(10n ** 15n), { numRuns: 1, seed: 7 });
+const [books] = await fc.sample(randomBooks(10n ** 15n), { numRuns: 1, seed: 7 });
 const balances = BundleFixture.balancesOf(books!.to);
 
 beforeAll(() => books!.books.write(bundle, books!.from, books!.to));

@@ -88,7 +88,7 @@ test('a lender repays through a kill, and while another unit is down', async () 
   cluster.kill(victim, 'SIGKILL', { hold: true });
   const firsts = await Promise.allSettled(sent);
   const repay = async (server: number, repayment: (typeof repayments)[number]) => {
-    for (const endMs = performance.now() + WAIT_MS; ; ) {
+    for (const endMs = performance.now() + WAIT_MS; ;) {
       try {
         return await at(server).call(method.repay, repayment);
       } catch (error) {

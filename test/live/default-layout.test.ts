@@ -20,7 +20,7 @@ test('a bank on the cluster of a plain `init` grows to six servers under load, a
   const env = { EVENKEEL_CLIENT: join(root, 'client.json') };
   /** A change is refused until the one before it is complete, or while a busy server counts as silent. */
   const evenkeel = async (line: string): Promise<string> => {
-    for (const endMs = performance.now() + WAIT_MS; ; ) {
+    for (const endMs = performance.now() + WAIT_MS; ;) {
       const { code, stdout, stderr } = await run(onTestFinished, line.split(/\s+/), env);
       if (code === 0) return stdout;
       if (!/under_way|server_silent/.test(stderr) || performance.now() > endMs)

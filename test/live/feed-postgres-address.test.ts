@@ -49,7 +49,10 @@ async function startPostgres(): Promise<void> {
   folder = tempFolder(defer);
   const { logins } = await startCluster(BIN!, {
     ...({ folder, replicas: 3, clients: undefined } as const),
-    defer: (stop: () => unknown) => defer(async () => void (await stop())),
+    defer: (stop: () => unknown) =>
+      defer(async () => {
+        await stop();
+      }),
     fail: () => {},
     signal: new AbortController().signal,
   });

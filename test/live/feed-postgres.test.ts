@@ -45,7 +45,10 @@ const countIn = async (schema: string) =>
 async function startPostgres(): Promise<void> {
   const site = {
     ...({ folder: tempFolder(defer), replicas: 1, clients: undefined } as const),
-    defer: (stop: () => unknown) => defer(async () => void (await stop())),
+    defer: (stop: () => unknown) =>
+      defer(async () => {
+        await stop();
+      }),
     fail: () => {},
     signal: new AbortController().signal,
   };

@@ -20,7 +20,7 @@ const SPARE = { units: 3, spareUnits: 2 };
 
 /** A change is refused until the one before it is complete, or while a busy server counts as silent. */
 async function evenkeel(...args: string[]): Promise<string> {
-  for (const endMs = performance.now() + WAIT_MS; ; ) {
+  for (const endMs = performance.now() + WAIT_MS; ;) {
     const { code, stdout, stderr } = await run(onTestFinished, args);
     if (code === 0) return stdout;
     if (!/under_way|server_silent/.test(stderr) || performance.now() > endMs)

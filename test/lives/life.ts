@@ -229,7 +229,10 @@ export class Life {
 
   async #differ(): Promise<void> {
     const { extra, mistake } = this.plan.twin;
-    if (extra !== null) return void (await this.twin.repay(extra));
+    if (extra !== null) {
+      await this.twin.repay(extra);
+      return;
+    }
     const { due, owed, payOff } = await this.#read();
     this.#undo = await ifAny(err(this.twin, mistake, this.plan, payOff));
     // What the bank would have collected meanwhile is late, as the manual says.

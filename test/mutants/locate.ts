@@ -1,6 +1,6 @@
 import { dirname } from 'node:path';
-import type { ClassElement, Node, SourceFile } from 'typescript/unstable/ast';
-import * as is from 'typescript/unstable/ast/is';
+import type { ClassElement, Node, SourceFile } from 'typescript/ast';
+import * as is from 'typescript/ast/is';
 import { checkoutFiles, parse, readSources, type Sources } from '../sources.ts';
 import type { Bug, BugEdit } from './bug.ts';
 import { ROOT } from './copy.ts';

@@ -33,8 +33,7 @@ type CutSpan = Omit<CutAbout, 'registry'>;
  * Each item after that holds the files of one batch of audit-log records.
  */
 export type CutPart =
-  | { readonly about: CutSpan; readonly before: Pick<CutEnd, 'units'> | null }
-  | BlockFiles;
+  { readonly about: CutSpan; readonly before: Pick<CutEnd, 'units'> | null } | BlockFiles;
 
 /**
  * Verifies one unit's records in one backup increment (cut): appended to the audit log's Merkle

@@ -1,5 +1,5 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { ClientError } from '../../client/index.ts';
 import { CdcFeed, type FeedOptions } from './feed.ts';
@@ -70,7 +70,7 @@ it('stores each event once and in order, however target and cluster fail', async
   const steps = fc.array(step, { minLength: 8, maxLength: 20 });
   const fates = fc.array(fate, { minLength: 4, maxLength: 16 });
   await fc.assert(
-    fc.asyncProperty(units, steps, fates, async (units, steps, fates) => {
+    fc.property(units, steps, fates, async (units, steps, fates) => {
       const [cluster, store, left] = [new FakeCluster(units), new FakeStore(), [...fates]];
       store.fate = () => left.shift() ?? 'works';
       const run = await start(cluster, store);

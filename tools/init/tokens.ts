@@ -71,5 +71,5 @@ function checkKeySet(text: string): void {
 
 function checkCas(text: string): void {
   if (text.includes('PRIVATE KEY')) throw new Error('it holds a key: give the certificates alone');
-  void new X509Certificate(text);
+  new X509Certificate(text);
 }

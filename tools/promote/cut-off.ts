@@ -37,7 +37,7 @@ export function* cutOffLines(
   const unpacker = new EntryUnpacker();
   for (const { unit, index: last } of cuts) {
     const stored = log.unit(unit);
-    for (let from = last + 1; from <= stored.lastIndex(); ) {
+    for (let from = last + 1; from <= stored.lastIndex();) {
       const entries = stored.entries(from, stored.lastIndex() + 1, READ_BYTES);
       from += entries.length;
       for (const { kind, index, payload } of entries) {

@@ -30,7 +30,7 @@ export async function* loggedChains(
 ): AsyncGenerator<LoggedChain> {
   const unpacker = new EntryUnpacker();
   const end = log.lastIndex() + 1;
-  for (let index = Math.max(log.firstIndex(), keptIndex + 1); index < end; ) {
+  for (let index = Math.max(log.firstIndex(), keptIndex + 1); index < end;) {
     await pause(`unit ${unit}: looking for chains at entry ${index} of ${end - 1}`);
     const entries = log.entries(index, end, READ_BYTES);
     index += entries.length;
@@ -49,7 +49,7 @@ export function recordsOf({ words, at, stride, count }: ChainMembers): Uint32Arr
 function* chainsIn(words: Uint32Array): Generator<LoggedChain> {
   for (const subBatch of readEntry(words).subBatches) {
     if (subBatch.kind !== SubBatchKind.decide) continue;
-    for (let item = 0; item < subBatch.count; ) {
+    for (let item = 0; item < subBatch.count;) {
       const members = forwardedMembers(subBatch, words, item, 0);
       item += members.count;
       if (isChainMember(members.kind) && members.provisional === 0)

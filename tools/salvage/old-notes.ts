@@ -65,7 +65,7 @@ export class OldNotes {
   }
 
   #readErasures({ books, fromRow }: OldUnit): void {
-    for (let rows = books.erasuresAfter(0, ERASURES_AT_ONCE); rows.length > 0; ) {
+    for (let rows = books.erasuresAfter(0, ERASURES_AT_ONCE); rows.length > 0;) {
       for (const row of rows) {
         const body = row.subarray(EventRowWord.body);
         if (readU64(body, ERASURE_TIME_WORD) >= fromRow)

@@ -92,7 +92,7 @@ export class TransferSalvager {
     const eventsOf = (chain: Lost): LostTransfer[] =>
       batch.missing(chain).map(({ event }) => event);
     const unusable = await unusableIds(this.#successor, chains.flatMap(eventsOf));
-    for (let [left, size] = [chains, chains.length]; left.length > 0; ) {
+    for (let [left, size] = [chains, chains.length]; left.length > 0;) {
       const some = ofDifferentLoans(left.slice(0, size));
       const refusal = await firstRefusal(this.#successor, some.flatMap(eventsOf), unusable);
       const refused = refusal && some.find((one) => eventsOf(one).includes(refusal.transfer))!;

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { CZK, formatMoney, parseMoney } from './money.ts';
 
@@ -24,8 +24,8 @@ describe('format', () => {
 });
 
 describe('parse', () => {
-  test('reads back whatever was formatted', () => {
-    fc.assert(
+  test('reads back whatever was formatted', async () => {
+    await fc.assert(
       fc.property(
         fc.bigInt({ min: -(2n ** 128n), max: 2n ** 128n }),
         fc.constantFrom(CZK, JPY, KWD, GOLD, DIGITS),

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { parseTimestamp, timeText } from './time.ts';
 
@@ -30,9 +30,9 @@ describe('a time', () => {
     expect(parseTimestamp('--to', text, 'end')).toBe(ns(next) - 1n);
   });
 
-  it('is printed as it can be typed', () => {
+  it('is printed as it can be typed', async () => {
     const times = fc.bigInt({ min: 1n, max: 2n ** 63n - 1n });
-    fc.assert(
+    await fc.assert(
       fc.property(times, (time) => {
         expect(parseTimestamp('--at', timeText(time), 'end')).toBe(time);
       }),

@@ -1534,7 +1534,7 @@ class LogFolder {
   /** Yields the contents of seals and slot maps, in the order of their records. */
   async *contents() {
     const path = `${this.folder}/contents.bin`;
-    for (let at = 0; at < (this.files.sizes.get(path) ?? 0); ) {
+    for (let at = 0; at < (this.files.sizes.get(path) ?? 0);) {
       const length = u32(await this.files.read(path, at, 4), 0);
       must(at + 4 + length <= this.files.sizes.get(path), 'file_length', path);
       yield this.files.read(path, at + 4, length);
@@ -2399,7 +2399,7 @@ function* notesAmong(entries, contents) {
  */
 function fieldsOf(bytes) {
   const fields = [];
-  for (let at = 0; at < bytes.length; ) {
+  for (let at = 0; at < bytes.length;) {
     const isLong = bytes[at + 1] >= 128;
     const length = isLong ? bytes[at + 1] - 128 + bytes[at + 2] * 128 : bytes[at + 1];
     const from = at + (isLong ? 3 : 2);

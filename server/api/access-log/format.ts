@@ -83,7 +83,7 @@ export function lineHash(line: Buffer | string): string {
 
 /** Yields each line without its newline. */
 export function* splitLines(bytes: Buffer): Generator<Buffer> {
-  for (let start = 0; start < bytes.length; ) {
+  for (let start = 0; start < bytes.length;) {
     const newline = bytes.indexOf(NEWLINE, start);
     const end = newline === -1 ? bytes.length : newline;
     yield bytes.subarray(start, end);

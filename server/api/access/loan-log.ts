@@ -145,7 +145,7 @@ function checkListLength(method: DescMethod, request: Buffer): void {
   const list = importedListOf(method);
   if (list === undefined) return;
   let count = 0;
-  for (const reader = new BinaryReader(request); reader.pos < reader.len; ) {
+  for (const reader = new BinaryReader(request); reader.pos < reader.len;) {
     const [number, type] = reader.tag();
     reader.skip(type, number);
     if (number === list.number) count += 1;

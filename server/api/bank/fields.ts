@@ -77,7 +77,7 @@ export function statusOfWrite({ isNew }: { readonly isNew: boolean }): BankStatu
  */
 export function noteIn(schema: DescMessage, request: Uint8Array): Note | undefined {
   const chunks: Uint8Array[] = [];
-  for (const reader = new BinaryReader(request); reader.pos < reader.len; ) {
+  for (const reader = new BinaryReader(request); reader.pos < reader.len;) {
     const [field, wireType] = reader.tag();
     if (field === schema.field.note!.number) chunks.push(reader.bytes());
     else reader.skip(wireType, field);

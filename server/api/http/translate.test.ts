@@ -1,5 +1,5 @@
 import { create, type DescMessage, fromBinary, toBinary } from '@bufbuild/protobuf';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import {
   CloseDayRequestSchema,
@@ -129,7 +129,7 @@ describe('a request', () => {
     expect(read(NoteSchema, `{"text": "${text}"}`).text).toHaveLength(500_000);
   });
 
-  it('is translated or refused as invalid, whatever its values', () => {
+  it('is translated or refused as invalid, whatever its values', async () => {
     const names = TransferSchema.fields.map(({ jsonName }) => jsonName);
     const objects = fc.dictionary(fc.constantFrom(...names), fc.jsonValue(), { maxKeys: 2 });
     const property = fc.property(objects, (object) => {
@@ -139,7 +139,7 @@ describe('a request', () => {
         expect(error).toMatchObject({ code: 'invalid_request' });
       }
     });
-    fc.assert(property, { seed: 1, numRuns: 200 });
+    await fc.assert(property, { seed: 1, numRuns: 200 });
   });
 });
 

@@ -12,7 +12,7 @@ const ID_BYTES_MAX = 16;
 export function firstIdIn(schema: DescMessage, bytes: Uint8Array): string | undefined {
   const field = schema.fields.find(({ name }) => ID_FIELD.test(name));
   try {
-    for (const reader = new BinaryReader(bytes); field && reader.pos < reader.len; ) {
+    for (const reader = new BinaryReader(bytes); field && reader.pos < reader.len;) {
       const [number, type] = reader.tag();
       if (number !== field.number || type !== WireType.LengthDelimited) {
         reader.skip(type, number);

@@ -1,6 +1,6 @@
 import { gzipSync } from 'node:zlib';
 import { status } from '@grpc/grpc-js';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { TransferFlag } from '../../../ledger/layout.ts';
 import { Audit } from '../../../proto/evenkeel/v1/audit_pb.ts';
@@ -81,7 +81,7 @@ describe('a server that is sent random bytes', () => {
   it.each(UNARY)(
     'as %s answers each, and goes on serving',
     async (path) => {
-      for (const message of fc.sample(bytes, CALLS * TIMES)) {
+      for (const message of await fc.sample(bytes, { numRuns: CALLS * TIMES })) {
         const code = await server.callRaw(path, Buffer.from(message)).then(
           () => status.OK,
           (error: { code: status }) => error.code,
@@ -96,7 +96,7 @@ describe('a server that is sent random bytes', () => {
   it(
     'as SubmitTransfers ends each stream, and goes on serving',
     async () => {
-      for (const message of fc.sample(bytes, CALLS * TIMES)) {
+      for (const message of await fc.sample(bytes, { numRuns: CALLS * TIMES })) {
         const { code } = await server.submit().send(Buffer.from(message)).finish();
         expect(EXPECTED).toContain(code);
       }
@@ -114,10 +114,9 @@ describe('a server that is sent random bytes', () => {
         bytes.map((one) => framed(Buffer.from(one))),
         fc.constant(framed(server.transfers(1))),
       );
-      for (const [pieces, sizes] of fc.sample(
-        fc.tuple(fc.array(piece), frameSizes),
-        CALLS * TIMES,
-      )) {
+      for (const [pieces, sizes] of await fc.sample(fc.tuple(fc.array(piece), frameSizes), {
+        numRuns: CALLS * TIMES,
+      })) {
         const call = client.call('SubmitTransfers');
         await sendInFrames(call, Buffer.concat(pieces), sizes);
         expect([...EXPECTED, status.RESOURCE_EXHAUSTED]).toContain(await call.end);
@@ -130,7 +129,7 @@ describe('a server that is sent random bytes', () => {
   it(
     'as WatchEvents refuses it, or watches until the caller leaves, and goes on serving',
     async () => {
-      for (const message of fc.sample(bytes, CALLS * TIMES)) {
+      for (const message of await fc.sample(bytes, { numRuns: CALLS * TIMES })) {
         const code = await new Promise<status>((resolve) => {
           const call = server.client.makeServerStreamRequest<Buffer, Buffer>(
             '/evenkeel.v1.Ledger/WatchEvents',
@@ -153,7 +152,7 @@ describe('a server that is sent random bytes', () => {
   it.each(['/grpc.health.v1.Health/Check', '/evenkeel.v1.Ledger/NoSuchMethod', '/x'])(
     'as %s goes on serving',
     async (path) => {
-      for (const message of fc.sample(bytes, CALLS * TIMES)) {
+      for (const message of await fc.sample(bytes, { numRuns: CALLS * TIMES })) {
         await new Promise<void>((resolve) => {
           server.client.makeUnaryRequest(
             path,
@@ -172,7 +171,7 @@ describe('a server that is sent random bytes', () => {
   it(
     'as reflection goes on serving',
     async () => {
-      for (const message of fc.sample(bytes, CALLS * TIMES)) {
+      for (const message of await fc.sample(bytes, { numRuns: CALLS * TIMES })) {
         await new Promise<void>((resolve) => {
           const call = server.client.makeBidiStreamRequest<Buffer, Buffer>(
             '/grpc.reflection.v1.ServerReflection/ServerReflectionInfo',
@@ -323,7 +322,7 @@ describe('a stream of any messages, cut into frames anywhere and answered in any
     async () => {
       await server.call('Ledger/CreateAccounts', { accounts: ACCOUNTS.map(account) });
       const client = new RawClient(server.address);
-      const property = fc.asyncProperty(plans, async (plan) => {
+      const property = fc.property(plans, async (plan) => {
         // grpc-js reads compressed streams, and has its own ways with broken frames.
         fc.pre(!plan.isCompressed || !['truncated', 'oversized'].includes(plan.fault));
         const asked: Asked[] = [];

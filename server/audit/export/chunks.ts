@@ -26,7 +26,7 @@ export function* inChunks(parts: Iterable<BundlePart>): Generator<BundlePart> {
   for (const part of parts) {
     if (path !== null && path !== part.path) yield take();
     path = part.path;
-    for (let at = 0; at < part.bytes.length; ) {
+    for (let at = 0; at < part.bytes.length;) {
       const count = Math.min(part.bytes.length - at, CHUNK_BYTES_MAX - length);
       chunk.set(part.bytes.subarray(at, at + count), length);
       length += count;

@@ -169,11 +169,11 @@ class Bank {
 /** A case is one bundle that is verified with `--since`. Gives the first disagreement, if any, and counts the outcomes. */
 async function audit(verify: typeof verifyBundle, seed: number, cases: number) {
   const outcomes: Record<string, number> = {};
-  for (let done = 0; done < cases; ) {
+  for (let done = 0; done < cases;) {
     const random = new Random((seed + done) >>> 0);
     const fork = drawFork(random);
     const auditors: Auditor[] = [];
-    for (const end = done + CASES_OF_FORK; done < end; ) {
+    for (const end = done + CASES_OF_FORK; done < end;) {
       const newcomer = {
         claimed: { units: [], epochs: [] },
         shown: random.pick(fork.histories),

@@ -40,7 +40,7 @@ it('a replica that was copied from pruned books has the log and seals of one wit
   const copy = await pruned.copy(null, null);
   const [seeded, whole] = [copy, unit.whole].map((replica) => {
     const follower = followerOf(replica);
-    for (let isMore = true; isMore; ) isMore = follower.work() || follower.shrink();
+    for (let isMore = true; isMore;) isMore = follower.work() || follower.shrink();
     const { log, store } = follower.open!;
     const seals = [1, 2, 3].map((epoch) => store.sealOf(epoch)!);
     return {

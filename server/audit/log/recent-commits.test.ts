@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { receiveMessageOnPort } from 'node:worker_threads';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import type { AuditBatch, AuditCursor } from '../../../ledger/audit/source.ts';
 import { AUDIT_RECORD_WORDS } from '../../../ledger/audit-layout.ts';
@@ -50,9 +50,9 @@ function textOf({ records, contents, cursor }: AuditBatch): unknown {
   return [cursor, ...[records, ...contents].map((w) => Buffer.from(bytesOf(w)).toString('hex'))];
 }
 
-test('batches are those of the books, whichever commits are missing or late', () => {
+test('batches are those of the books, whichever commits are missing or late', async () => {
   expect(commits).toHaveLength(4);
-  fc.assert(
+  await fc.assert(
     fc.property(
       fc.subarray(commits),
       fc.integer({ min: 50, max: 2_000 }),

@@ -1,5 +1,5 @@
 import Sqlite from 'better-sqlite3';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { SEALED_ACCOUNT_WORDS } from '../../../ledger/audit-layout.ts';
 import { bytesOf } from '../../../ledger/words.ts';
@@ -53,13 +53,13 @@ function sealing(firstSeals = 0) {
   return { database, store, seal, expectAllSeals, whole };
 }
 
-test('the states of every seal can be read, also those of the first version and beside thinned ones', () => {
+test('the states of every seal can be read, also those of the first version and beside thinned ones', async () => {
   const step = fc.record({
     added: fc.nat(6),
     every: fc.integer({ min: 1, max: 5 }),
     at: fc.nat(4),
   });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 25, size: 'max' }), fc.nat(3), (steps, firstSeals) => {
       const { database, store, seal, expectAllSeals } = sealing(firstSeals);
       let count = 0;

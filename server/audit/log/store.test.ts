@@ -165,7 +165,7 @@ it('keeps for each seal the first checkpoint that covers it, and the newest two'
   const add = (size: number) => store.addCheckpoint({ size, note: `${size}` });
   const sizes = () => {
     const all: number[] = [];
-    for (let next = store.checkpointOver(0); next !== null; ) {
+    for (let next = store.checkpointOver(0); next !== null;) {
       all.push(next.size);
       next = store.checkpointOver(next.size + 1);
     }

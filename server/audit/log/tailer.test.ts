@@ -267,7 +267,7 @@ describe('books with a base', () => {
   };
   const shrink = (bank: Bank, stepsMax = 100): void => {
     bank.nowMs += 60_000;
-    for (let steps = 0; steps < stepsMax && bank.follower.shrink(); ) steps += 1;
+    for (let steps = 0; steps < stepsMax && bank.follower.shrink();) steps += 1;
   };
   const restart = (bank: Bank): void => {
     bank.follower.close();

@@ -62,7 +62,7 @@ export class TileStore implements HashStore {
 
   write(level: number, index: number, hashes: Uint8Array): void {
     let at = index * HASH_BYTES;
-    for (let done = 0; done < hashes.length; ) {
+    for (let done = 0; done < hashes.length;) {
       const tile = this.#open(level, Math.floor(at / TILE_BYTES));
       const from = at % TILE_BYTES;
       this.#extend(level, tile, from);

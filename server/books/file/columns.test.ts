@@ -1,15 +1,15 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { ID_BYTES, NUMBER_BYTES, putId, putNumber } from './columns.ts';
 
-test('numbers below 2^63 become their 20 digits', () => {
+test('numbers below 2^63 become their 20 digits', async () => {
   const column = new Uint32Array(3 * (NUMBER_BYTES / 4));
   const near = fc.nat(63).map((bit) => 2n ** BigInt(bit));
   const value = fc.oneof(
     fc.bigInt({ min: 0n, max: 2n ** 63n - 1n }),
     near.map((bit) => bit - 1n),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(value, fc.nat(2), (number, row) => {
       putNumber(column, row, Number(number & 0xffff_ffffn), Number(number >> 32n));
       const digits = Buffer.from(column.buffer, row * NUMBER_BYTES, NUMBER_BYTES).toString('ascii');

@@ -1,11 +1,11 @@
 import { crc32 } from 'node:zlib';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { crc32OfWords } from './crc32.ts';
 
-test('equals zlib for any words at any offset', () => {
+test('equals zlib for any words at any offset', async () => {
   const words = fc.array(fc.nat(0xffff_ffff), { maxLength: 50 });
-  fc.assert(
+  await fc.assert(
     fc.property(words, fc.nat(50), (values, skip) => {
       const all = Uint32Array.from(values);
       const offset = Math.min(skip, all.length);

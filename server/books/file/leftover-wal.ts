@@ -119,10 +119,10 @@ function copy(from: string, to: string): void {
     const target = openSync(to, from === to ? 'r+' : 'w');
     try {
       const chunk = Buffer.allocUnsafe(CHUNK_BYTES);
-      for (let at = 0; ; ) {
+      for (let at = 0; ;) {
         const count = readSync(source, chunk, 0, CHUNK_BYTES, at);
         if (count === 0) break;
-        for (let done = 0; done < count; ) {
+        for (let done = 0; done < count;) {
           done += writeSync(target, chunk, done, count - done, at + done);
         }
         at += count;

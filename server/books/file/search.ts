@@ -4,7 +4,7 @@
  */
 export function partitionPoint(count: number, isBefore: (index: number) => boolean): number {
   let from = 0;
-  for (let end = count; from < end; ) {
+  for (let end = count; from < end;) {
     const middle = (from + end) >>> 1;
     if (isBefore(middle)) from = middle + 1;
     else end = middle;

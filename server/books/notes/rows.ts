@@ -125,7 +125,7 @@ export class NoteFinder {
 function readBlocks(database: Database, range: KeyRange): NoteBlock[] {
   const values = tableOf(database, 'note_row').joined(range, valueWords);
   const blocks: NoteBlock[] = [];
-  for (let at = 0; at < values.length; ) {
+  for (let at = 0; at < values.length;) {
     const block = NoteBlock.decode(values.subarray(at, at + valueWords(values, at)));
     if (block === null) throw damage(database, 'a row fails its CRC-32');
     blocks.push(block);

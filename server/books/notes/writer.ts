@@ -72,7 +72,7 @@ export class NoteWriter {
       this.#newest?.add(notes, at);
       last = sequence;
     }
-    for (let from = 0; from < added.length; ) {
+    for (let from = 0; from < added.length;) {
       const block = this.#nextBlock(notes, added, from, events);
       if (events !== null) assertEvents(block, events);
       insertBlock(database, block, block.encode());

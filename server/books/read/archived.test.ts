@@ -94,7 +94,7 @@ function pages(
 ): Read {
   return async (context) => {
     const rows: string[] = [];
-    for (let token: Uint8Array = new Uint8Array(0); ; ) {
+    for (let token: Uint8Array = new Uint8Array(0); ;) {
       const [error, words, next] = await new Promise<Parameters<PageDone>>((resolve) =>
         ask(context, token, (...all) => resolve(all)),
       );

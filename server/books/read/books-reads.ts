@@ -100,7 +100,7 @@ export abstract class SqlReads {
   }
 
   *#chunks(chunks: Iterable<Uint32Array>): Generator<Uint32Array> {
-    for (const iterator = chunks[Symbol.iterator](); ; ) {
+    for (const iterator = chunks[Symbol.iterator](); ;) {
       const next = this.reading(() => iterator.next());
       if (next.done) return;
       yield next.value;

@@ -34,7 +34,7 @@ export function readEvents(file: CheckedFile, after: number, count: number): Uin
 
 /** Yields all packed audit events after the sequence number `after`, in chunks. */
 export function* eventChunks(file: CheckedFile, after: number): Generator<Uint32Array> {
-  for (let last = after; ; ) {
+  for (let last = after; ;) {
     const rows = readEvents(file, last, CHUNK_ROWS);
     if (rows.length === 0) return;
     last += rows.length / EVENT_ROW_WORDS;

@@ -58,7 +58,7 @@ export class IdReader {
    * some later ones. No transaction stays open between chunks.
    */
   *entries(until: bigint): Generator<Uint32Array> {
-    for (let start: Uint32Array = new Uint32Array(IDS.keyWords); ; ) {
+    for (let start: Uint32Array = new Uint32Array(IDS.keyWords); ;) {
       const read = () => this.#runs.from(IDS, start, ENTRIES_AT_ONCE, 0n, until);
       const entries = this.#runs.reading(read);
       if (entries.length === 0) return;

@@ -54,7 +54,7 @@ export class KeptReader extends Retention {
   *transfers(): Generator<BooksChunk> {
     const stored = new StoredRows(this.#file);
     const limit = chunkRowsMax(SnapshotTable.keptTransfers);
-    for (let from = 0n; ; ) {
+    for (let from = 0n; ;) {
       const all = stored.within({ from, to: this.base.horizon.row, limit });
       if (all.length === 0) return;
       from = u64At(all, all.length - TRANSFER_ROW_WORDS + TransferRowWord.rowTimestamp) + 1n;
@@ -71,7 +71,7 @@ export class KeptReader extends Retention {
    */
   *notes(): Generator<Uint32Array> {
     const reader = new NoteReader(this.#file);
-    for (let after = 0; ; ) {
+    for (let after = 0; ;) {
       const notes = reader.between(after, this.base.eventCount, NOTES_AT_ONCE);
       if (notes.length === 0) return;
       for (let at = 0; at < notes.length; at = noteEnd(notes, at))

@@ -69,7 +69,7 @@ export class PendingReader {
   }
 
   *#chunks(table: CheckedTable, limit: number): Generator<Stored[]> {
-    for (let after: Stored | undefined; ; ) {
+    for (let after: Stored | undefined; ;) {
       const rows = this.#file.reading('pending_row', () => table.rows<Stored>({ after, limit }));
       if (rows.length === 0) return;
       after = rows.at(-1);

@@ -42,7 +42,7 @@ export class ScanReader {
     const range = { from: fromTimestamp, to, limit, reversed };
     const read = (): Uint32Array[] => {
       const rows: Uint32Array[] = [];
-      for (let left: Range = range; ; ) {
+      for (let left: Range = range; ;) {
         const found =
           source.kind === 'userData' ? this.#withUserData(source, left) : this.#pending(left);
         rows.push(...this.#rowsAt(source, found));

@@ -1,7 +1,7 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterAll, expect, test } from 'vitest';
 import { TRANSFER_ROW_WORDS, TransferRowWord } from '../../../ledger/layout.ts';
 import { concat } from '../../../ledger/words.ts';
@@ -59,7 +59,7 @@ function book(commits: readonly Commit[]): Uint32Array[] {
   });
 }
 
-test('rows read as they were written, by any time and span, however they are stored', () => {
+test('rows read as they were written, by any time and span, however they are stored', async () => {
   const near = fc.tuple(fc.nat(), fc.constantFrom(-1n, 0n, 1n));
   const span = fc.tuple(near, near, fc.constantFrom(1, 7, 130, 9_999), fc.boolean());
   const spans = fc.array(span, { minLength: 8 });
@@ -83,7 +83,7 @@ test('rows read as they were written, by any time and span, however they are sto
       }
     },
   );
-  fc.assert(property, { numRuns: 60 });
+  await fc.assert(property, { numRuns: 60 });
 });
 
 test('times beyond all keys have no rows', () => {

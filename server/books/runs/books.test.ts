@@ -43,7 +43,7 @@ test('a snapshot is complete although its source compacts runs between chunks', 
   const task = { kind: 'build', file: newFile(), unit: UNIT, clusterId: 'c', own: null } as const;
   const copy = await SnapshotWriter.begin(task);
   let merging = 0;
-  for (let isPart = true; isPart; ) {
+  for (let isPart = true; isPart;) {
     const source = new SnapshotReader(file, copy.has, 4_000);
     ({ isPart } = source.offer);
     for (const chunk of source.chunks()) {

@@ -1,5 +1,5 @@
 import Sqlite from 'better-sqlite3';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { createSchema, readMeta, writeMeta } from '../file/schema.ts';
 import { bless } from '../testing/bless.ts';
@@ -47,14 +47,14 @@ function indexOf(index: LsmIndex, valueAt: (n: number) => number[]) {
 
 const byKey = (a: number[], b: number[]): number => compare(a, 0, b, 0, a.length);
 
-test('entries are sorted by all words of their keys', () => {
+test('entries are sorted by all words of their keys', async () => {
   const word = fc.oneof(fc.nat(3), fc.nat(70_000), fc.constantFrom(2 ** 31, 2 ** 32 - 1));
   const lists = fc.array(fc.tuple(word, word, word, word), { maxLength: 200, size: 'max' });
   const property = fc.property(lists, (entries) => {
     const sorted = sortEntries(INDEX, Uint32Array.from(entries.flat()));
     expect(sorted.join()).toBe(entries.toSorted(byKey).join());
   });
-  fc.assert(property, { numRuns: 50 });
+  await fc.assert(property, { numRuns: 50 });
 });
 
 test.each<[string, (n: number) => number[]]>([
@@ -86,7 +86,7 @@ test.each<[string, (n: number) => number[]]>([
     }
     if (count > 40) continue;
     const pieces: Uint32Array[] = [];
-    for (let start: Uint32Array = new Uint32Array(4); ; ) {
+    for (let start: Uint32Array = new Uint32Array(4); ;) {
       const piece = reader.reading(() => reader.from(INDEX, start, 2_000));
       if (piece.length === 0) break;
       pieces.push(piece);
@@ -106,7 +106,7 @@ test('a short period is read without the blocks before and after it', () => {
     const wanted = all.slice(first, first + 500);
     const [since, until] = [timeOf(wanted[0]!), timeOf(wanted.at(-1)!)];
     const read: number[][] = [];
-    for (let start: Uint32Array = new Uint32Array(4); ; ) {
+    for (let start: Uint32Array = new Uint32Array(4); ;) {
       const piece = reader.reading(() => reader.from(INDEX, start, 2_000, since, until));
       if (piece.length === 0) break;
       for (let at = 0; at < piece.length; at += 4) read.push([...piece.subarray(at, at + 4)]);
@@ -150,7 +150,7 @@ test('a full segment cache evicts segments of large runs for those of small ones
   const read = vi.spyOn(store, 'segment');
   const readsOf = (run: SortedRun): number => {
     read.mockClear();
-    for (let key: Uint32Array = new Uint32Array(4); compare(key, 0, run.last, 0, 4) <= 0; ) {
+    for (let key: Uint32Array = new Uint32Array(4); compare(key, 0, run.last, 0, 4) <= 0;) {
       key = keyAfter(cache.segment(INDEX, run, key).last);
     }
     return read.mock.calls.length;

@@ -80,7 +80,7 @@ export class SegmentCache {
 function reaching({ keyWords }: LsmIndex, { segments, tops }: CachedRun, key: RunKey): number {
   const top = key[0]!;
   let from = 0;
-  for (let end = tops.length; from < end; ) {
+  for (let end = tops.length; from < end;) {
     const middle = (from + end) >>> 1;
     const order =
       tops[middle]! - top ||

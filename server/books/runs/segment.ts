@@ -163,7 +163,7 @@ export class Segment {
     const { keyWords } = this.#index;
     const each = fenceWords(this.#index);
     let from = 0;
-    for (let end = this.count; from < end; ) {
+    for (let end = this.count; from < end;) {
       const middle = (from + end) >>> 1;
       if (compare(this.words, keyWords + middle * each, key, 0, keyWords) < 0) from = middle + 1;
       else end = middle;

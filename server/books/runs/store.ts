@@ -75,7 +75,7 @@ export class RunStore {
   }
 
   *segments(index: LsmIndex, { run, start, last }: RunSpan): Generator<Segment> {
-    for (let key = start; compare(key, 0, last, 0, index.keyWords) <= 0; ) {
+    for (let key = start; compare(key, 0, last, 0, index.keyWords) <= 0;) {
       const segment = this.segment(index, run, key);
       yield segment;
       key = keyAfter(segment.last);
@@ -89,7 +89,7 @@ export class RunStore {
   ): Generator<BlockRef, undefined> {
     const { run, start, last } = span;
     let segment: Segment | null = null;
-    for (let key = start; compare(key, 0, last, 0, index.keyWords) <= 0; ) {
+    for (let key = start; compare(key, 0, last, 0, index.keyWords) <= 0;) {
       if (!segment?.covers(key)) segment = this.segment(index, run, key);
       const fence: FencePointer = segment.fence(segment.reaching(key));
       yield { fence, start };

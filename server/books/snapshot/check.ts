@@ -78,7 +78,7 @@ function* checkSums(file: CheckedFile, partRows: number): Generator<boolean> {
  */
 function* checkRows(path: string, partRows: number, sums: EntrySums): Generator<boolean, bigint> {
   const totals = new SnapshotTotals(NO_ROWS);
-  for (let have = null; ; ) {
+  for (let have = null; ;) {
     const reader: SnapshotReader = new SnapshotReader(path, have, partRows);
     const { state, isPart } = reader.offer;
     try {

@@ -47,7 +47,7 @@ export class SnapshotRows {
   *transfers(after: bigint, upTo: bigint, rowsMax: number): Generator<BooksChunk, bigint> {
     const stored = new StoredRows(this.#file);
     let last = after;
-    for (let count = 0; count < rowsMax; ) {
+    for (let count = 0; count < rowsMax;) {
       const limit = Math.min(chunkRowsMax(SnapshotTable.transfers), rowsMax - count);
       const rows = stored.within({ from: last + 1n, to: upTo, limit });
       if (rows.length === 0) return last;
@@ -66,7 +66,7 @@ export class SnapshotRows {
   *blocks(after: bigint, upTo: bigint, rowsMax: number): Generator<BooksChunk, bigint> {
     const stored = new StoredRows(this.#file);
     let last = after;
-    for (let count = 0; count < rowsMax && last < upTo; ) {
+    for (let count = 0; count < rowsMax && last < upTo;) {
       const first = () => firstValues(stored.valuesAfter(last));
       const read = this.#file.reading('transfer_row', () =>
         tablesOf(this.#file.database).atomically(first),
@@ -89,7 +89,7 @@ export class SnapshotRows {
   }
 
   *requested(after: bigint, upTo: bigint): Generator<BooksChunk> {
-    for (let last = after; ; ) {
+    for (let last = after; ;) {
       const rows = requestedBetween(this.#file, last, upTo, chunkRowsMax(SnapshotTable.requested));
       if (rows.length === 0) return;
       last = u64At(rows, rows.length - REQUESTED_ROW_WORDS + RequestedRowWord.timestamp);
@@ -103,7 +103,7 @@ export class SnapshotRows {
    */
   *events(after: number, upTo: number): Generator<BooksChunk> {
     const notes = new NoteReader(this.#file);
-    for (let last = after; last < upTo; ) {
+    for (let last = after; last < upTo;) {
       const rows = readEvents(
         this.#file,
         last,
@@ -127,7 +127,7 @@ export class SnapshotRows {
     let start: Uint32Array = new Uint32Array(keyWords);
     // Compaction may move entries between two reads, but doesn't change their order.
     const read = () => runs.from(HISTORY, start, chunkRowsMax(SnapshotTable.history), after, upTo);
-    for (let quiet = 0; ; ) {
+    for (let quiet = 0; ;) {
       const entries = this.#file.reading('history', () => runs.reading(read));
       if (entries.length === 0) return;
       start = keyAfter(entries.subarray(-entryWords, keyWords - entryWords));

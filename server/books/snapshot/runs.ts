@@ -34,7 +34,7 @@ export function* runChunks(file: CheckedFile, list: RunList): Generator<BooksChu
     [SnapshotTable.runBlocks, 'run_block', [list.nextNumber - 1]],
   ] as const;
   for (const [table, name, end] of tables) {
-    for (let after: TableKey | undefined; ; ) {
+    for (let after: TableKey | undefined; ;) {
       const all = tableOf(file.database, name)
         .each({ after, end })
         .map((row): [...StoredValue, TableKey] => [row[0] as bigint, row.at(-1) as Buffer, row]);

@@ -103,7 +103,7 @@ export async function archive(books: SqliteBooks, saltKey: Uint8Array): Promise<
   }
   // Pause as long as each step took, so that commits get at least half of the storage thread's
   // time.
-  for (let isDone = false; !isDone; ) {
+  for (let isDone = false; !isDone;) {
     const startMs = performance.now();
     isDone = await books.prune(generation);
     const tookMs = books.holdsRuns ? PAUSE_MS_MAX : performance.now() - startMs;

@@ -15,7 +15,7 @@ export async function copyBooks(
   const build = target.build('own');
   let has = await promisify(build.open.bind(build))();
   done('open');
-  for (let bytes = 0; ; ) {
+  for (let bytes = 0; ;) {
     const reading = source.readSnapshot(has, partRows);
     const { state, isPart } = (await promisify(reading.open.bind(reading))())!;
     bytes += await move(reading, build);

@@ -185,7 +185,7 @@ function* listCreditSides(
 ): UpgradeSteps {
   const stored = new StoredRows(file);
   const insert = file.database.prepare('INSERT INTO far_side VALUES (?, ?, ?)');
-  for (let from = 0n, done = 0; ; ) {
+  for (let from = 0n, done = 0; ;) {
     const rows = stored.within({ from, to: last, limit: SCANNED_ROWS });
     if (rows.length === 0) return;
     for (let at = 0; at < rows.length; at += TRANSFER_ROW_WORDS) {

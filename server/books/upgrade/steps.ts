@@ -53,7 +53,7 @@ export function* scanTable<Row extends unknown[]>(
   };
   const next = page(`WHERE (${key}) > (${key.replace(/\w+/g, '?')})`);
   let done = 0;
-  for (let rows = page('').all() as Row[]; rows.length > 0; ) {
+  for (let rows = page('').all() as Row[]; rows.length > 0;) {
     take(rows);
     done += rows.length;
     yield { step: `reading table ${table}`, done, total };

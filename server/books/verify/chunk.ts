@@ -54,7 +54,7 @@ export interface RowChunk {
 export function* rowChunks(file: CheckedFile): Generator<RowChunk> {
   const stored = new StoredRows(file);
   const all = new Uint32Array((CHUNK_ROWS + BLOCK_ROWS_MAX) * TRANSFER_ROW_WORDS);
-  for (let after = checkedAfter(file); after < TIMESTAMP_MAX; ) {
+  for (let after = checkedAfter(file); after < TIMESTAMP_MAX;) {
     let [end, sum] = [0, 0];
     file.reading('transfer_row', () => {
       for (const [key, , block] of stored.valuesAfter(after)) {

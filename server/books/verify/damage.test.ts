@@ -2,7 +2,7 @@ import { copyFileSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from '
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import Sqlite from 'better-sqlite3';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterAll, beforeAll, beforeEach, describe, expect, test, vi } from 'vitest';
 import { BalanceRowWord } from '../../../ledger/balance-row.ts';
 import {
@@ -244,11 +244,11 @@ describe('rows that are lost, or were never written', () => {
 });
 
 describe('corruption below SQL', () => {
-  test('of any bit of the file is named, or changes nothing that can be read', () => {
+  test('of any bit of the file is named, or changes nothing that can be read', async () => {
     const content = readFileSync(sound);
     const before = dump(sound);
     const place = fc.tuple(fc.nat(content.length - 1), fc.nat(7));
-    fc.assert(
+    await fc.assert(
       fc.property(place, ([at, bit]) => {
         const damaged = Buffer.from(content);
         damaged[at]! ^= 1 << bit;

@@ -1,7 +1,7 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { RandomWorld } from '../../../ledger/testing/random-world.ts';
 import { booksFile, prepareFile } from '../file/connection.ts';
@@ -24,12 +24,12 @@ function differenceAfter(file: string, worldSeed: number, steps: number[]): Book
   return verifyBooks(file, () => {}).difference;
 }
 
-test('books that the state machine fills pass verification, for any requests', () => {
+test('books that the state machine fills pass verification, for any requests', async () => {
   const folder = mkdtempSync(join(tmpdir(), 'evenkeel-verify-machine-'));
   const seed = fc.integer({ min: 0, max: 0xffff_ffff });
   const steps = fc.array(seed, { minLength: 20, maxLength: 120, size: 'max' });
   try {
-    fc.assert(
+    await fc.assert(
       fc.property(seed, steps, (worldSeed, stepSeeds) => {
         expect(differenceAfter(booksFile(folder, 1), worldSeed, stepSeeds)).toBe(null);
       }),

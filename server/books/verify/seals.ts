@@ -17,7 +17,7 @@ export function checkSeals(file: CheckedFile, newest: number): void {
   const all = file.database.prepare(SQL).raw().safeIntegers();
   const rows = file.reading('seal', () => all.all()) as [bigint, bigint, Uint8Array][];
   let before: number | null = null;
-  for (let at = 0; at < rows.length; ) {
+  for (let at = 0; at < rows.length;) {
     const parts = checkedRow(rows[at]!)[SealRowWord.chunks]!;
     const seal = new Uint32Array(parts * SEAL_CHUNK_WORDS);
     const epoch = Number(rows[at]![0]);

@@ -1,7 +1,7 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { WriteBatchMaker } from '../../core/books/books.fixture.ts';
 import { commit } from '../../core/books/under-test.conformance.ts';
@@ -21,10 +21,10 @@ afterEach(() => rmSync(folder, { recursive: true }));
 
 const verify = (): ReturnType<typeof verifyBooks> => verifyBooks(file, () => {});
 
-test('intact books verify, whatever they hold', () => {
+test('intact books verify, whatever they hold', async () => {
   const size = fc.record({ accounts: fc.nat(3), transfers: fc.nat(200), failedIds: fc.nat(3) });
   const writeBatches = fc.array(size, { maxLength: 4 });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.nat(), writeBatches, fc.boolean(), (seed, sizes, randomIds) => {
       rmSync(file, { force: true });
       prepareFile(file, UNIT, 'c');

@@ -126,7 +126,7 @@ interface Run {
 }
 
 function* runsOf(rows: Uint32Array, layout: Layout, rowsMax: number): Generator<Run> {
-  for (let start = 0; start < rows.length; ) {
+  for (let start = 0; start < rows.length;) {
     const end = endOfRun(rows, start, layout, rowsMax);
     const first = u64At(rows, start + layout.sequence);
     const last = first + BigInt((end - start) / layout.words - 1);

@@ -41,7 +41,7 @@ export function insertBlock(database: Database, key: bigint, block: Uint8Array):
  */
 export function insertBlocks(database: Database, rows: Uint32Array): number {
   let sum = 0;
-  for (let at = 0; at < rows.length; ) {
+  for (let at = 0; at < rows.length;) {
     const block = packer.pack(rows, at);
     at += packer.count * TRANSFER_ROW_WORDS;
     insertBlock(database, u64At(rows, at - TRANSFER_ROW_WORDS + rowTimestamp), block);

@@ -166,7 +166,7 @@ test.each([false, true])(
     replica.prune(1);
     const source = { kind: 'userData', bits: 32, value: 7n } as const;
     const pages: number[][] = [];
-    for (let query = { ...ALL, source, reversed, limit: 2 }; ; ) {
+    for (let query = { ...ALL, source, reversed, limit: 2 }; ;) {
       const rows = replica.reader.scan(query);
       if (rows.length === 0) break;
       pages.push(rows.map((row) => row[0]!));

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { exactTime, Formatter } from './format.ts';
 import { decodeU128, idText, parseNumber, u128Bytes } from './u128.ts';
@@ -21,11 +21,11 @@ it.each([
   expect(written.map((text) => plain(text).replace('\u202f', ' '))).toEqual(texts);
 });
 
-it('loses no digit of any amount, at any scale', () => {
+it('loses no digit of any amount, at any scale', async () => {
   const format = new Formatter(['de']);
   const amounts = fc.bigInt(-U128_MAX * 256n, U128_MAX * 256n);
   const currencies = fc.constantFrom('EUR', 'JPY', 'points');
-  fc.assert(
+  await fc.assert(
     fc.property(amounts, fc.integer({ min: 0, max: 18 }), currencies, (minor, scale, currency) => {
       const [whole, decimals = ''] = format
         .money(minor, { currency, scale })
@@ -37,8 +37,8 @@ it('loses no digit of any amount, at any scale', () => {
   );
 });
 
-it('round-trips an id, as typed or as sent', () => {
-  fc.assert(
+it('round-trips an id, as typed or as sent', async () => {
+  await fc.assert(
     fc.property(fc.bigInt(0n, U128_MAX), (id) => {
       expect(decodeU128(u128Bytes(parseNumber(idText(id))))).toBe(id);
     }),

@@ -1,11 +1,11 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { exactTime } from './format.ts';
 import { parseTime } from './time.ts';
 
-it('reads every time as the page and the command write it', () => {
+it('reads every time as the page and the command write it', async () => {
   const timestamps = fc.bigInt(1n, 2n ** 63n - 1n);
-  fc.assert(fc.property(timestamps, (ns) => parseTime(exactTime(ns)) === ns));
+  await fc.assert(fc.property(timestamps, (ns) => parseTime(exactTime(ns)) === ns));
 });
 
 it('counts a time to the end of its second, or of its last decimal', () => {

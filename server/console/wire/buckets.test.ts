@@ -1,10 +1,10 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { BUCKETS, bucketOf, quantileMs } from './buckets.ts';
 
-it('returns a quantile that is at most 10 % above the true one', () => {
+it('returns a quantile that is at most 10 % above the true one', async () => {
   const times = fc.array(fc.double({ min: 0.125, max: 30_000, noNaN: true }), { minLength: 1 });
-  fc.assert(
+  await fc.assert(
     fc.property(times, fc.constantFrom(0.5, 0.99), (all, share) => {
       const counts = new Array<number>(BUCKETS).fill(0);
       for (const ms of all) counts[bucketOf(ms)]! += 1;

@@ -79,7 +79,7 @@ export function* computeBase(books: BaseSource): Generator<BooksChunk> {
  */
 export function* partChunks<T>(groups: Iterator<BasePart[], T>): Generator<BooksChunk, T> {
   const parts: BasePart[] = [];
-  for (let bytes = 0; ; ) {
+  for (let bytes = 0; ;) {
     const next = groups.next();
     for (const part of next.done ? [] : next.value) {
       parts.push(part);

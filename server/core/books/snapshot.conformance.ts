@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { HISTORY_ROW_WORDS, HistoryRowWord, SLOT_COUNT } from '../../../ledger/layout.ts';
 import type { WriteBatch } from '../../../ledger/write-batch.ts';
@@ -303,7 +303,7 @@ export function describeSnapshots(name: string, make: () => BooksUnderTest): voi
       });
       let unit = UNIT;
       await fc.assert(
-        fc.asyncProperty(world, async ({ seed, randomIds, from, sizes, cut, partRows }) => {
+        fc.property(world, async ({ seed, randomIds, from, sizes, cut, partRows }) => {
           unit += 1;
           source = hosts[0].open(unit);
           target = hosts[1].open(unit);
@@ -330,7 +330,7 @@ export async function copyBooks(
   const build = target.build(from);
   const all: BooksChunk[] = [];
   try {
-    for (let has = await openBuild(build); ; ) {
+    for (let has = await openBuild(build); ;) {
       const { state, isPart, chunks } = await readOut(source, has, partRows);
       all.push(...chunks);
       for (const { table, rows } of chunks) await addChunk(build, { table, rows: rows.slice() });

@@ -63,14 +63,7 @@ export interface SnapshotProgress {
  *   reaches its index.
  */
 type Phase =
-  | 'building'
-  | 'yielding'
-  | 'opening'
-  | 'copying'
-  | 'keeping'
-  | 'finishing'
-  | 'ready'
-  | 'ended';
+  'building' | 'yielding' | 'opening' | 'copying' | 'keeping' | 'finishing' | 'ready' | 'ended';
 
 /**
  * A snapshot is fetched in batches of rows (parts), which never ends if new transfers are booked as

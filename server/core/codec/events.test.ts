@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { TransferRowWord } from '../../../ledger/layout.ts';
 import { putWords } from '../../../ledger/testing/records.ts';
@@ -36,8 +36,8 @@ function wide(values: readonly bigint[] | null): Uint32Array | null {
 }
 
 describe('events that protobufjs decodes', () => {
-  it('hold what they were made of, and say what they do not hold', () => {
-    fc.assert(
+  it('hold what they were made of, and say what they do not hold', async () => {
+    await fc.assert(
       fc.property(fc.array(event, { minLength: 1, maxLength: 4 }), (events) => {
         const packed = events.map((one): FeedEvent => {
           const transfer = words(40, one.transfer);

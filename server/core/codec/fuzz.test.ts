@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type protobuf from 'protobufjs';
 import { describe, expect, it } from 'vitest';
 import { FIRST_HINT } from './reader.ts';
@@ -27,8 +27,8 @@ it('every request has a decoder here, and every decoder its requests', () => {
 
 it(
   'random bytes are decoded or refused',
-  () => {
-    fc.assert(
+  async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 200 }), (bytes) => {
         for (const decoder of DECODERS) outcome(decoder, bytes);
       }),
@@ -40,9 +40,9 @@ it(
 
 it(
   'bytes of few different values, which get deep into the decoders, are decoded or refused',
-  () => {
+  async () => {
     const byte = fc.constantFrom(0x0a, 0x12, 0x39, 0x50, 0x58, 0x69, 0x80, 0xff, 0x00, 0x01, 0x04);
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(byte, { maxLength: 60 }), (bytes) => {
         for (const decoder of DECODERS) outcome(decoder, Uint8Array.from(bytes));
       }),
@@ -55,9 +55,9 @@ it(
 describe.each(DECODERS)('$name', (decoder) => {
   it(
     'decodes valid requests, and decodes or refuses what becomes of them',
-    () => {
+    async () => {
       for (const name of decoder.messages) {
-        fc.assert(
+        await fc.assert(
           fc.property(validBytes(name), (bytes) => {
             const valid = outcome(decoder, bytes);
             // Values that the types allow may still be out of range, or in the wrong order.
@@ -65,7 +65,7 @@ describe.each(DECODERS)('$name', (decoder) => {
           }),
           runs(100),
         );
-        fc.assert(
+        await fc.assert(
           fc.property(mutated(validBytes(name)), (bytes) => {
             outcome(decoder, bytes);
           }),
@@ -78,9 +78,9 @@ describe.each(DECODERS)('$name', (decoder) => {
 
   it(
     'refuses valid requests that are cut, but for cuts between fields',
-    () => {
+    async () => {
       for (const name of decoder.messages.filter((one) => message(one).fieldsArray.length > 0)) {
-        fc.assert(
+        await fc.assert(
           fc.property(validBytes(name), fc.nat(), (bytes, at) => {
             const cut = bytes.subarray(0, at % bytes.length);
             const decoded = outcome(decoder, cut) === 'decoded';

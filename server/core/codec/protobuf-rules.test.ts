@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { RemoveServersRequestSchema } from '../../../proto/evenkeel/v1/cluster_pb.ts';
 import { decodeRequest } from './messages.ts';
@@ -26,18 +26,18 @@ describe.each(DECODERS.flatMap((decoder) => decoder.messages.map((name) => ({ de
       return partOf?.name ?? `${id}`;
     };
 
-    it('is read the same in any order, with hints between, and after values that later ones replace', () => {
-      const keys = fc.infiniteStream(fc.nat());
+    it('is read the same in any order, with hints between, and after values that later ones replace', async () => {
+      const keys = fc.iterator(fc.nat(), { minLength: Infinity });
       const some = fc.array(fc.constantFrom(...HINTS), { minLength: 1, maxLength: 3 });
-      fc.assert(
+      await fc.assert(
         fc.property(validBytes(name), keys, some, (full, random, hints) => {
-          const fields = fieldsIn(full).filter(() => random.next().value % 4 !== 0);
+          const fields = fieldsIn(full).filter(() => random.next().value! % 4 !== 0);
           const bytes = join(...fields);
           fc.pre(outcome(decoder, bytes) === 'decoded');
           const ranks = new Map<string, number>();
           const rank = (field: Uint8Array) => {
             const key = orderOf(field);
-            if (!ranks.has(key)) ranks.set(key, random.next().value);
+            if (!ranks.has(key)) ranks.set(key, random.next().value!);
             return ranks.get(key)!;
           };
           const singular = fields.filter((field) => {

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { getWords } from '../../../ledger/testing/records.ts';
 import { EvenkeelError } from '../error.ts';
@@ -67,8 +67,8 @@ const paged = fc.tuple(time, time, fc.boolean(), limit).map(([a, b, reversed, ro
 });
 
 describe('requests that read', () => {
-  it('of accounts decode to the conditions that are set, 0 too', () => {
-    fc.assert(
+  it('of accounts decode to the conditions that are set, 0 too', async () => {
+    await fc.assert(
       fc.property(shared, paged, (conditions, how) => {
         const query = { ...conditions, ...how };
         const decoded = decodeQueryAccounts(encode('QueryAccountsRequest', onTheWire(query)));
@@ -77,7 +77,7 @@ describe('requests that read', () => {
     );
   });
 
-  it('of transfers have bounds of the amount and a pending state too', () => {
+  it('of transfers have bounds of the amount and a pending state too', async () => {
     const more = fc.record(
       {
         amountMin: fc.bigInt({ min: 0n, max: 2n ** 64n }),
@@ -86,7 +86,7 @@ describe('requests that read', () => {
       },
       { requiredKeys: [] },
     );
-    fc.assert(
+    await fc.assert(
       fc.property(shared, more, paged, (conditions, bounds, how) => {
         const query = { ...conditions, ...bounds, ...how };
         const bytes = encode('QueryTransfersRequest', onTheWire(query));
@@ -99,9 +99,9 @@ describe('requests that read', () => {
     );
   });
 
-  it("of an account's transfers name the account, and its side if only one is wanted", () => {
+  it("of an account's transfers name the account, and its side if only one is wanted", async () => {
     const sides = fc.constantFrom(undefined, 'debits' as const, 'credits' as const);
-    fc.assert(
+    await fc.assert(
       fc.property(
         unsigned(16),
         shared,

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import {
   AccountFlag,
@@ -53,8 +53,8 @@ function pack(
 }
 
 describe('responses of reads that protobufjs decodes', () => {
-  it('hold the accounts', () => {
-    fc.assert(
+  it('hold the accounts', async () => {
+    await fc.assert(
       fc.property(fc.array(recordFields, { maxLength: 4 }), token, (accounts, next) => {
         const words = new Uint32Array(accounts.length * RECORD_WORDS);
         accounts.forEach((fields, i) => {
@@ -71,8 +71,8 @@ describe('responses of reads that protobufjs decodes', () => {
     );
   });
 
-  it('hold the transfers, and when they were booked', () => {
-    fc.assert(
+  it('hold the transfers, and when they were booked', async () => {
+    await fc.assert(
       fc.property(fc.array(row, { maxLength: 4 }), token, (rows, next) => {
         const words = new Uint32Array(rows.length * TRANSFER_ROW_WORDS);
         pack(rows, TRANSFER_ROW_WORDS, words, 0);
@@ -90,8 +90,8 @@ describe('responses of reads that protobufjs decodes', () => {
     );
   });
 
-  it('hold an account with its transfers, and the balances after each if asked for', () => {
-    fc.assert(
+  it('hold an account with its transfers, and the balances after each if asked for', async () => {
+    await fc.assert(
       fc.property(
         recordFields,
         fc.array(row, { maxLength: 4 }),

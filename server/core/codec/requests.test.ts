@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { EVENTS_PER_REQUEST_MAX, RECORD_WORDS } from '../../../ledger/layout.ts';
 import { getWords } from '../../../ledger/testing/records.ts';
@@ -65,8 +65,8 @@ function refusal(decode: () => unknown): string {
 const flags = fc.tuple(fc.boolean(), fc.boolean());
 
 describe('requests that protobufjs encodes', () => {
-  it('decode to the packed transfers they hold', () => {
-    fc.assert(
+  it('decode to the packed transfers they hold', async () => {
+    await fc.assert(
       fc.property(events, flags, fc.boolean(), (transfers, [balances, anyOrder], short) => {
         const bytes = encode('CreateTransfersRequest', {
           transfers: transfers.map((fields) => plain(fields, TRANSFER_WIDE, short)),
@@ -81,8 +81,8 @@ describe('requests that protobufjs encodes', () => {
     );
   });
 
-  it('decode to the packed accounts they hold', () => {
-    fc.assert(
+  it('decode to the packed accounts they hold', async () => {
+    await fc.assert(
       fc.property(events, fc.boolean(), (accounts, short) => {
         const withoutTimeout = accounts.map((fields) => ({ ...fields, timeout: 0 }));
         const bytes = encode('CreateAccountsRequest', {
@@ -95,8 +95,8 @@ describe('requests that protobufjs encodes', () => {
     );
   });
 
-  it('decode to the ids they hold', () => {
-    fc.assert(
+  it('decode to the ids they hold', async () => {
+    await fc.assert(
       fc.property(fc.array(unsigned(16), { minLength: 1, maxLength: 5 }), (ids) => {
         const decoded = decodeLookup(
           encode('LookupAccountsRequest', { ids: ids.map(toShortBytes) }),
@@ -231,8 +231,8 @@ describe('malformed requests are refused by field and event', () => {
     expect(refusal(() => decodeLookup(bytes))).toBe(message);
   });
 
-  it('holds the largest u32', () => {
-    fc.assert(
+  it('holds the largest u32', async () => {
+    await fc.assert(
       fc.property(u32, (ledger) => {
         const bytes = encode('CreateTransfersRequest', { transfers: [{ ledger }] });
         expect(decodeCreateTransfers(bytes).records[28]).toBe(ledger);

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import {
   BALANCES_WORDS,
@@ -29,8 +29,8 @@ function balances(values: readonly bigint[], from: number): Record<string, unkno
 }
 
 describe('responses that protobufjs decodes', () => {
-  it('hold the results, created being -1', () => {
-    fc.assert(
+  it('hold the results, created being -1', async () => {
+    await fc.assert(
       fc.property(fc.array(result, { minLength: 1, maxLength: 5 }), (results) => {
         const words = new Uint32Array(results.length * RESULT_WORDS);
         results.forEach((item, i) => {
@@ -54,8 +54,8 @@ describe('responses that protobufjs decodes', () => {
     );
   });
 
-  it('hold the balances of the sides that are known', () => {
-    fc.assert(
+  it('hold the balances of the sides that are known', async () => {
+    await fc.assert(
       fc.property(
         fc.array(result, { minLength: 1, maxLength: 5 }),
         fc.array(message, { minLength: 1, maxLength: 3 }),

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { flagsOf } from '../../../ledger/fields.ts';
 import { AccountWord, RowKind, TransferRowWord, TransferWord } from '../../../ledger/layout.ts';
@@ -74,13 +74,13 @@ const isListed = ({ row }: Booked) =>
   rowKindOf(row) <= RowKind.creditSide || rowKindOf(row) >= RowKind.expiry;
 
 describe('a feed', () => {
-  it('reports all that happened in order, with exact balances, however small its cache', () => {
+  it('reports all that happened in order, with exact balances, however small its cache', async () => {
     const limits = fc.record({
       events: fc.integer({ min: 1, max: 20 }),
       rows: fc.integer({ min: 0, max: 300 }),
       accounts: fc.integer({ min: 1, max: 4 }),
     });
-    fc.assert(
+    await fc.assert(
       fc.property(models(80), limits, (unit, few) => {
         const events = takeAll(new Feed(UNIT, unit, START, few));
         const transfers = events.filter(({ account }) => account === null);
@@ -93,8 +93,8 @@ describe('a feed', () => {
     );
   });
 
-  it('goes on live, and from any cursor as if it had never stopped', () => {
-    fc.assert(
+  it('goes on live, and from any cursor as if it had never stopped', async () => {
+    await fc.assert(
       fc.property(models(50), steps(30), fc.nat({ max: 60 }), (unit, later, at) => {
         const feed = new Feed(UNIT, unit, START, LIMITS);
         const events = takeAll(feed);
@@ -114,8 +114,8 @@ describe('a feed', () => {
     );
   });
 
-  it('starts after any time', () => {
-    fc.assert(
+  it('starts after any time', async () => {
+    await fc.assert(
       fc.property(models(60), fc.nat({ max: 130 }), (unit, later) => {
         const after = 10_000n + BigInt(later);
         const events = takeAll(new Feed(UNIT, unit, { account: after, row: after }, LIMITS));

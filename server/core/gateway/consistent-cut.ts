@@ -39,7 +39,7 @@ export function consistentCut(reports: readonly CrossingReport[]): CutPosition[]
   const ends = reports.map(({ index }) => index);
   const has = ({ unit, index }: LogPosition) => index <= ends[unit - 1]!;
   const links = causesAndEffects(reports).sort((a, b) => b.effect.index - a.effect.index);
-  for (let hasMoved = true; hasMoved; ) {
+  for (let hasMoved = true; hasMoved;) {
     hasMoved = false;
     for (const { cause, effect } of links) {
       if (has(cause) || !has(effect)) continue;

@@ -346,7 +346,7 @@ export class EventRequest implements RequestHandle {
     if (this.#state === 'ended') return;
     invariant(this.#state === 'inRound', 'a sub-batch is answered after its round');
     const stride = this.#stride;
-    for (let i = 0; i < events.length; ) {
+    for (let i = 0; i < events.length;) {
       const first = events[i]!;
       const count = this.#endOf(first) - first;
       invariant(events[i + count - 1] === first + count - 1, 'only part of a chain was sent');

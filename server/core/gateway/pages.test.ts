@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { RECORD_WORDS, RowKind, TRANSFER_ROW_WORDS } from '../../../ledger/layout.ts';
 import { EvenkeelError } from '../error.ts';
@@ -81,7 +81,7 @@ describe("pages of one unit's accounts", () => {
 describe('pages over units', () => {
   it('give every row once and in order, while nothing is booked', async () => {
     await fc.assert(
-      fc.asyncProperty(
+      fc.property(
         fc.tuple(steps(40), steps(25), steps(10)),
         fc.boolean(),
         fc.integer({ min: 1, max: 15 }),
@@ -105,7 +105,7 @@ describe('pages over units', () => {
 
   it('leave out nothing and repeat nothing while units book on, some behind the others', async () => {
     await fc.assert(
-      fc.asyncProperty(
+      fc.property(
         fc.tuple(steps(30), steps(20), steps(5)),
         fc.array(fc.tuple(fc.nat({ max: 2 }), steps(6)), { maxLength: 6 }),
         fc.boolean(),

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { RuleVersion } from '../../../ledger/layout.ts';
 import { accountOf, Flag, type TransferFields, transferOf } from '../../../ledger/model/fields.ts';
@@ -13,9 +13,9 @@ import { Crowd } from './testing/crowd.ts';
 const seed = fc.integer({ min: 0, max: 0xffff_ffff });
 
 describe('three units', () => {
-  it('give a request that runs alone the results of the model', () => {
+  it('give a request that runs alone the results of the model', async () => {
     const steps = fc.array(seed, { maxLength: 120, size: 'max' });
-    fc.assert(
+    await fc.assert(
       fc.property(seed, steps, (worldSeed, stepSeeds) => {
         const world = new ComparedWorld(worldSeed);
         for (const step of stepSeeds) world.step(step);
@@ -28,9 +28,9 @@ describe('three units', () => {
   it.each([
     ['the newest rules', RuleVersion.last],
     ['rules that rise meanwhile', RuleVersion.last - 1],
-  ])('keep chains whole and cuts balanced for overlapping requests, by %s', (_, rules) => {
+  ])('keep chains whole and cuts balanced for overlapping requests, by %s', async (_, rules) => {
     const chains = { booked: 0, refused: 0 };
-    for (const [i, worldSeed] of fc.sample(seed, 20).entries()) {
+    for (const [i, worldSeed] of (await fc.sample(seed, { numRuns: 20 })).entries()) {
       // Few random chains are booked, so a seed may need more worlds.
       if (i >= 2 && chains.booked > 0) break;
       const cluster = new BareCluster(worldSeed, rules);

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { RECORD_WORDS, TransferFlag, TransferWord } from '../../../ledger/layout.ts';
 import { markRelated, SharedId } from './related-events.ts';
@@ -21,10 +21,10 @@ function marksOf(transfers: readonly Transfer[], first = 0, limb = 0): number[] 
 }
 
 describe('related events', () => {
-  it('include all that share an id or an account', () => {
+  it('include all that share an id or an account', async () => {
     const transfer = fc.tuple(fc.nat(60), fc.nat(100), fc.nat(100));
     const transfers = fc.array(transfer, { minLength: 4, maxLength: 20 });
-    fc.assert(
+    await fc.assert(
       fc.property(transfers, fc.nat(2), (all, first) => {
         const marks = marksOf(all, first);
         const round = all.slice(first);

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { RECORD_WORDS, TRANSFER_ROW_WORDS, TransferWord } from '../../../ledger/layout.ts';
 import { packAccountTransfers } from '../reads/filter.ts';
@@ -75,7 +75,7 @@ describe('a page of a spread account', () => {
       length: fc.nat({ max: 100 }),
     });
     await fc.assert(
-      fc.asyncProperty(booked, options, async (taken, { from, length, code, side, ...how }) => {
+      fc.property(booked, options, async (taken, { from, length, code, side, ...how }) => {
         const units = unitsOf(taken);
         const fromTimestamp = from < 10 ? 0n : 9_999n + BigInt(from);
         const toTimestamp = length < 20 ? ALL.toTimestamp : 9_999n + BigInt(from + length);
@@ -121,7 +121,7 @@ describe('a page of a spread account', () => {
   it('leaves out nothing and repeats nothing while units book on, some behind the others', async () => {
     const later = fc.array(fc.tuple(fc.nat({ max: 2 }), steps(6)), { maxLength: 6 });
     await fc.assert(
-      fc.asyncProperty(booked, later, fc.nat({ max: 60 }), async (taken, more, length) => {
+      fc.property(booked, later, fc.nat({ max: 60 }), async (taken, more, length) => {
         const units = unitsOf(taken);
         const toTimestamp = 10_000n + BigInt(length);
         const lines: Line[] = [];

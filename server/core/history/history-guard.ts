@@ -48,11 +48,7 @@ export interface HistoryFindings {
  * - 'duplicate': another process with this server's id is still connected to the peer.
  */
 export type HistoryVerdict =
-  | 'accepted'
-  | 'diverged'
-  | 'selfRolledBack'
-  | 'peerRolledBack'
-  | 'duplicate';
+  'accepted' | 'diverged' | 'selfRolledBack' | 'peerRolledBack' | 'duplicate';
 
 /** The host's durable storage for the histories of this server and of its peers, by server id. */
 export interface HistoryStore {

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { INCARNATIONS_MAX } from '../limits.ts';
 import { branchesOff, isRolledBack, type ServerHistory } from './incarnations.ts';
@@ -25,8 +25,8 @@ const life = fc.array(fc.oneof(fc.constant(0), fc.integer({ min: 1, max: 2 ** 33
 const lived = (folder: ServerHistory, steps: number[]) =>
   steps.reduce((now, step) => (step === 0 ? started(now) : grown(now, step)), folder);
 
-it('a folder is accepted by a peer that last saw it at any earlier instant', () => {
-  fc.assert(
+it('a folder is accepted by a peer that last saw it at any earlier instant', async () => {
+  await fc.assert(
     fc.property(life, life, (before, since) => {
       const seen = lived(NEW_FOLDER, before);
       expect(isRolledBack(lived(seen, since), seen)).toBe(false);
@@ -34,8 +34,8 @@ it('a folder is accepted by a peer that last saw it at any earlier instant', () 
   );
 });
 
-it('a snapshot is refused once a peer has seen a longer log, however it is run afterwards', () => {
-  fc.assert(
+it('a snapshot is refused once a peer has seen a longer log, however it is run afterwards', async () => {
+  await fc.assert(
     fc.property(life, life, life, (before, lost, afterwards) => {
       const snapshot = lived(NEW_FOLDER, before);
       const seen = grown(lived(snapshot, lost), 1);
@@ -44,8 +44,8 @@ it('a snapshot is refused once a peer has seen a longer log, however it is run a
   );
 });
 
-it('a readmitted folder is accepted, and from then on the other copy is refused', () => {
-  fc.assert(
+it('a readmitted folder is accepted, and from then on the other copy is refused', async () => {
+  await fc.assert(
     fc.property(life, life, life, (before, ofOther, afterwards) => {
       const fork = lived(NEW_FOLDER, before);
       const other = grown(lived(started(fork), ofOther), 1);
@@ -100,13 +100,13 @@ it('a server that was upgraded first is accepted by a peer that has stored its p
   expect(isRolledBack(started(NEW_FOLDER), stored)).toBe(true);
 });
 
-it("a peer's sighting reveals a snapshot, and never accuses the one true folder", () => {
+it("a peer's sighting reveals a snapshot, and never accuses the one true folder", async () => {
   const sightingOf = ({ incarnations, logEnd }: ServerHistory) => ({
     server: 1,
     epochs: incarnations.map(({ epoch }) => epoch),
     logEnd,
   });
-  fc.assert(
+  await fc.assert(
     fc.property(life, life, life, (before, since, afterwards) => {
       const earlier = lived(NEW_FOLDER, before);
       const later = grown(lived(earlier, since), 1);

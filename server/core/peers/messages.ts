@@ -5,12 +5,7 @@ import type { Heartbeat, HeartbeatReply, Message, ServerId } from '../../../cons
  * are never modified once sent, so sender and receiver may share them.
  */
 export type PeerMessage =
-  | RaftMessage
-  | EnvelopeMessage
-  | RequestMessage
-  | ReplyMessage
-  | RelayMessage
-  | SnapshotMessage;
+  RaftMessage | EnvelopeMessage | RequestMessage | ReplyMessage | RelayMessage | SnapshotMessage;
 
 /**
  * A Raft message of one unit's group, except heartbeats and their replies, which travel in an

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { ServerId } from '../../../consensus/types.ts';
 import { preferredLeader, sitesOf, type Topology, votersOfList } from '../topology.ts';
@@ -24,7 +24,7 @@ function carriedOut(
   siteOf = sitesOf(start),
 ): { topology: Topology; copied: number } {
   let copied = 0;
-  for (let topology = start; ; ) {
+  for (let topology = start; ;) {
     const situation = { ...situationOf(topology), siteOf };
     const planner = new Planner(topology, siteOf, () => true);
     const aims = new Map(
@@ -95,11 +95,11 @@ describe('a balanced cluster', () => {
   });
 });
 
-it('reaches any plan by safe moves of single replicas, and then plans nothing more', () => {
+it('reaches any plan by safe moves of single replicas, and then plans nothing more', async () => {
   const zones = fc.array(fc.constantFrom(...FIVE, 'hz3'), { maxLength: 7 });
   const copies = fc.constantFrom(3, 5);
   const weight = fc.integer({ min: 0, max: 100 });
-  fc.assert(
+  await fc.assert(
     fc.property(
       zones,
       zones,
@@ -171,7 +171,7 @@ it("replaces a server of a unit's first list that was removed before the unit ha
   expect(nextSteps(situation, new Map([[1, [2, 1, 3]]]))[0]?.servers).toEqual([2, 1, 3]);
 });
 
-it('keeps the voters of a list of four in three zones, whatever its target becomes', () => {
+it('keeps the voters of a list of four in three zones, whatever its target becomes', async () => {
   const nine = topologyOf(NINE, 1);
   const siteOf = sitesOf(nine);
   const isSafe = (list: readonly ServerId[]) => outlivesLossOf('zone', votersOfList(list), siteOf);
@@ -181,7 +181,7 @@ it('keeps the voters of a list of four in three zones, whatever its target becom
   const start = safeList(5)
     .map((five) => five.slice(0, 4))
     .filter(isSafe);
-  fc.assert(
+  await fc.assert(
     fc.property(start, fc.oneof(safeList(3), safeList(5)), (first, aim) => {
       let servers: readonly ServerId[] = first;
       for (let steps = 0; servers.join() !== aim.join(); steps += 1) {
@@ -216,9 +216,9 @@ describe('a cluster with spare units', () => {
     expect(counts(topology, listsOf(topology).slice(0, 2).flat())).toEqual([1, 1, 1, 1, 1, 1]);
   });
 
-  it('leaves its one busy unit in place however it grows, and comes to rest', () => {
+  it('leaves its one busy unit in place however it grows, and comes to rest', async () => {
     const more = fc.array(fc.constantFrom(...FIVE, 'hz3'), { maxLength: 7 });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.integer({ min: 1, max: 7 }), more, (spareUnits, zones) => {
         const before = balanced({ ...topologyOf(THREE, spareUnits + 1), spareUnits });
         const after = grown(before, zones);

@@ -204,7 +204,7 @@ export class Planner {
   }
 
   #improved(start: readonly ServerId[], unit: number, cost: Cost, fixed: number) {
-    for (let list = start; ; ) {
+    for (let list = start; ;) {
       const swap = best(this.#swaps(list, unit, fixed), ({ removed, added, next }) => [
         ...this.#rankOf(added, next, cost),
         Number(removed === start[0]),

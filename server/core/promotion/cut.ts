@@ -95,7 +95,7 @@ export function findCut(survivor: Survivor): PromotionCut {
   const machines = units.map(({ machine }) => machine);
   const replay = new CausalReplay(machines);
   const certain = machines.map(certaintyOf);
-  for (let isMoving = true; isMoving; ) {
+  for (let isMoving = true; isMoving;) {
     isMoving = false;
     for (const [i, unit] of units.entries()) {
       while (applyIfSafe(unit, replay)) {

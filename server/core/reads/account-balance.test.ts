@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { putU64 } from '../words.ts';
 import { accountBalance, BalanceWord } from './account-balance.ts';
@@ -15,8 +15,8 @@ function balance(unit: ModelUnit, handle: number, timestamp: bigint): Uint32Arra
 }
 
 describe('the balance of an account at a time', () => {
-  it('is final once the unit has booked something at or after that time', () => {
-    fc.assert(
+  it('is final once the unit has booked something at or after that time', async () => {
+    await fc.assert(
       fc.property(models(40), fc.nat({ max: 3 }), fc.nat({ max: 100 }), (unit, handle, later) => {
         const timestamp = 10_000n + BigInt(later);
         const answer = balance(unit, handle, timestamp);

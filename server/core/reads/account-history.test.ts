@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { HISTORY_EVERY } from '../../../ledger/layout.ts';
 import { AccountHistory } from './account-history.ts';
@@ -10,8 +10,8 @@ import { accountIdOf, fourOf } from './testing/query.ts';
 const handles = fc.nat({ max: ACCOUNTS - 1 });
 
 describe('the history of an account', () => {
-  it('returns its rows of all kinds between any bounds, from books and memory, each once', () => {
-    fc.assert(
+  it('returns its rows of all kinds between any bounds, from books and memory, each once', async () => {
+    await fc.assert(
       fc.property(
         models(60),
         handles,
@@ -34,8 +34,8 @@ describe('the history of an account', () => {
     );
   });
 
-  it('returns the balances after any of its rows, and between them', () => {
-    fc.assert(
+  it('returns the balances after any of its rows, and between them', async () => {
+    await fc.assert(
       fc.property(models(90), handles, (unit, handle) => {
         const history = new AccountHistory(unit, accountIdOf(handle), handle);
         let before = ['0', '0', '0', '0'];
@@ -50,8 +50,8 @@ describe('the history of an account', () => {
     );
   });
 
-  it('starts from the sparse history, and so reads few rows however old the account is', () => {
-    fc.assert(
+  it('starts from the sparse history, and so reads few rows however old the account is', async () => {
+    await fc.assert(
       fc.property(steps(700), fc.nat({ max: 699 }), (taken, at) => {
         const unit = new ModelUnit().run(taken);
         unit.writeBackTo(unit.booked.length);

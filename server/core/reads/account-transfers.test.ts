@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { RECORD_WORDS, TRANSFER_ROW_WORDS, TransferWord } from '../../../ledger/layout.ts';
 import { accountTransfers } from './account-transfers.ts';
@@ -12,7 +12,7 @@ import { ALL, accountIdOf, fourOf } from './testing/query.ts';
 const PAIR_WORDS = TRANSFER_ROW_WORDS + 16;
 
 describe('transfers of an account', () => {
-  it('are those that meet the filter, each with the balances after it, page after page', () => {
+  it('are those that meet the filter, each with the balances after it, page after page', async () => {
     const options = fc.record({
       handle: fc.nat({ max: 3 }),
       reversed: fc.boolean(),
@@ -22,7 +22,7 @@ describe('transfers of an account', () => {
       userData32: fc.constantFrom(undefined, 0, 1),
       from: fc.bigInt({ min: 0n, max: 150n }),
     });
-    fc.assert(
+    await fc.assert(
       fc.property(models(70), options, (unit, { handle, from, side, code, userData32, ...how }) => {
         const filter = packAccountTransfers({
           ...ALL,

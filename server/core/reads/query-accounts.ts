@@ -78,7 +78,7 @@ export function queryAccounts(source: ReadSource, filter: Uint32Array): Uint32Ar
 function indexOf(handle: number, handles: Uint32Array | null): number {
   if (handles === null) return handle;
   let from = 0;
-  for (let end = handles.length; from < end; ) {
+  for (let end = handles.length; from < end;) {
     const middle = (from + end) >>> 1;
     if (handles[middle]! < handle) from = middle + 1;
     else end = middle;

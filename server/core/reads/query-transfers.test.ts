@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import {
   type PendingState,
@@ -30,8 +30,8 @@ const options = fc.record({
 });
 
 describe('a query of transfers', () => {
-  it('gives what meets every condition, in order, from books and memory', () => {
-    fc.assert(
+  it('gives what meets every condition, in order, from books and memory', async () => {
+    await fc.assert(
       fc.property(models(80), options, (unit, { from, to, ...conditions }) => {
         const set = Object.fromEntries(
           Object.entries(conditions).filter(([, value]) => value !== undefined),

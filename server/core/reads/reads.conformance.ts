@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import {
   AccountWord,
@@ -55,7 +55,7 @@ export function describeReads(
     };
     const check = (test: (unit: DrivenUnit) => void) =>
       fc.assert(
-        fc.asyncProperty(
+        fc.property(
           steps(runs.steps),
           fc.integer({ min: 1, max: runs.steps }),
           async (taken, everyWriteBack) => {

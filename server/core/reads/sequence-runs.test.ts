@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { SequenceRuns } from './sequence-runs.ts';
 
@@ -13,8 +13,8 @@ const members = fc.uniqueArray(
   { selector: (member) => `${member.unit}/${member.sequence}`, maxLength: 40, size: 'max' },
 );
 
-it('returns the value and the link of each sequence, in whatever order they were added', () => {
-  fc.assert(
+it('returns the value and the link of each sequence, in whatever order they were added', async () => {
+  await fc.assert(
     fc.property(members, fc.boolean(), sequence, sequence, (all, isSorted, first, count) => {
       if (isSorted) all.sort((a, b) => a.sequence - b.sequence);
       const linkOf = (one: (typeof all)[number]) =>

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { EvenkeelError } from '../error.ts';
 import { packAccountQuery, packTransferQuery } from './filter.ts';
@@ -62,7 +62,7 @@ describe('a page token', () => {
     expect(() => decodeToken(TOKEN, KIND, FILTER, [1, 2, 4])).toThrow('damaged');
   });
 
-  it('of any bytes is taken or refused, and never gives a position out of bounds', () => {
+  it('of any bytes is taken or refused, and never gives a position out of bounds', async () => {
     const bytes = fc.oneof(
       fc.uint8Array({ maxLength: 60 }),
       fc.tuple(fc.nat({ max: 42 }), fc.nat({ max: 255 })).map(([at, value]) => {
@@ -71,7 +71,7 @@ describe('a page token', () => {
         return token;
       }),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(bytes, (token) => {
         try {
           for (const { position } of decodeToken(token, KIND, FILTER, UNITS)) {

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { RequestKind, type RequestMessage } from '../peers/messages.ts';
 import { joinWords } from '../words.ts';
@@ -22,9 +22,9 @@ describe('ledgers as words', () => {
     }
   });
 
-  it('are decoded or refused, whatever the words', () => {
+  it('are decoded or refused, whatever the words', async () => {
     const word = fc.oneof(fc.nat(9), fc.integer({ min: 0, max: 0xffff_ffff }));
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(word, { maxLength: 12 }), (words) => {
         try {
           decodeLedgers(Uint32Array.from(words));

@@ -43,7 +43,7 @@ export function encodeLedgers(ledgers: readonly LedgerDefinition[]): Uint32Array
 export function decodeLedgers(words: Uint32Array): LedgerDefinition[] {
   const decoder = new TextDecoder('utf-8', { fatal: true });
   const ledgers: LedgerDefinition[] = [];
-  for (let at = 0; at < words.length; ) {
+  for (let at = 0; at < words.length;) {
     const nameBytes = words[at + 2];
     const end = at + HEADER_WORDS + nameWords(nameBytes ?? Number.POSITIVE_INFINITY);
     if (nameBytes === undefined || end > words.length) throw new RangeError('a ledger is cut off');

@@ -182,7 +182,7 @@ function isLastUpTo(all: readonly Range[], i: number, sequence: number): boolean
 /** Returns the number of ranges that begin at or before `sequence`, by binary search. */
 function countUpTo(all: readonly Range[], sequence: number): number {
   let from = 0;
-  for (let end = all.length; from < end; ) {
+  for (let end = all.length; from < end;) {
     const middle = (from + end) >>> 1;
     if (all[middle]!.first <= sequence) from = middle + 1;
     else end = middle;

@@ -1,5 +1,5 @@
 import { readFileSync } from 'node:fs';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import protobuf from 'protobufjs';
 import { describe, expect, test } from 'vitest';
 import { encodeMembership } from '../../../consensus/membership.ts';
@@ -203,7 +203,7 @@ describe('a frame', () => {
     expect(decode(encodeFrame(many))).toEqual(many);
   });
 
-  test('is never longer than the sum of its size bounds', () => {
+  test('is never longer than the sum of its size bounds', async () => {
     const number = fc.maxSafeNat();
     const payload = fc.uint8Array({ maxLength: 300 });
     const raft = fc
@@ -217,7 +217,7 @@ describe('a frame', () => {
           }),
         ),
       );
-    fc.assert(
+    await fc.assert(
       fc.property(raft, (message) => {
         expect(encodeFrame([message]).length).toBeLessThanOrEqual(sizeBound(message));
       }),
@@ -283,9 +283,9 @@ describe('bad bytes', () => {
     reject(0x12, 13, 0x10, ...nines.with(-1, 0xff), 0xff, 1, 0x62, 0);
   });
 
-  test('truncated or flipped anywhere yield messages or a FrameError, never anything else', () => {
+  test('truncated or flipped anywhere yield messages or a FrameError, never anything else', async () => {
     const whole = encodeFrame(peerMessages);
-    fc.assert(
+    await fc.assert(
       fc.property(fc.nat(whole.length - 1), fc.nat(255), fc.boolean(), (at, byte, cut) => {
         const broken = cut ? whole.slice(0, at) : whole.slice();
         if (!cut) broken[at] = byte;

@@ -1,11 +1,11 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { compressed, MessageReader, prefixed } from './grpc-wire.ts';
 
-it('yields the messages that were sent, wherever the chunks end', () => {
+it('yields the messages that were sent, wherever the chunks end', async () => {
   const messages = fc.array(fc.uint8Array({ maxLength: 40 }));
   const sizes = fc.array(fc.integer({ min: 1, max: 50 }), { minLength: 1 });
-  fc.assert(
+  await fc.assert(
     fc.property(messages, sizes, (sent, chunkSizes) => {
       const reader = new MessageReader();
       const read: Uint8Array[] = [];
@@ -34,8 +34,8 @@ function readCompressed(bytes: Uint8Array): string | Uint8Array[] {
   return reader.push(Buffer.from(bytes), (message) => read.push(Uint8Array.from(message))) ?? read;
 }
 
-it('restores a compressed message, which is never longer than the original', () => {
-  fc.assert(
+it('restores a compressed message, which is never longer than the original', async () => {
+  await fc.assert(
     fc.property(fc.uint8Array(), fc.nat(100), (start, zeros) => {
       const message = Uint8Array.of(...start, ...new Uint8Array(zeros));
       const sent = compressed(prefixed(message));

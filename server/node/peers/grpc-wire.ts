@@ -76,7 +76,7 @@ export class MessageReader {
    * reused.
    */
   push(chunk: Buffer, take: (message: Buffer) => void): string | null {
-    for (let at = 0; at < chunk.length; ) {
+    for (let at = 0; at < chunk.length;) {
       while (this.#prefixBytes < PREFIX_BYTES) {
         if (at === chunk.length) return null;
         this.#prefix[this.#prefixBytes++] = chunk[at++]!;

@@ -53,8 +53,7 @@ export interface HistoryHandshakeOptions {
  * carry messages. Release 0.5.0 can't read that field, and gets a refusal instead.
  */
 export type HistoryAnswer =
-  | { readonly history: string; readonly isAccepted: boolean }
-  | HelloRefusal;
+  { readonly history: string; readonly isAccepted: boolean } | HelloRefusal;
 
 /** Carries the core's history checks (`core/history/`) in the handshake, as JSON. */
 export class HistoryHandshake {

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { type EmulatedLink, PERFECT_LINK } from '../../system/net/emulation.ts';
 import { LinkQueue } from './link-queue.ts';
@@ -140,7 +140,7 @@ describe('the bounds', () => {
   });
 });
 
-test('whatever the links do, items come in order, none early, none twice, and none is lost uncounted', () => {
+test('whatever the links do, items come in order, none early, none twice, and none is lost uncounted', async () => {
   const step = fc.record({
     advanceMs: fc.double({ min: 0, max: 20, noNaN: true }),
     bytes: fc.integer({ min: 1, max: 50 }),
@@ -155,10 +155,10 @@ test('whatever the links do, items come in order, none early, none twice, and no
     }),
     relink: fc.boolean(),
   });
-  fc.assert(
+  await fc.assert(
     fc.property(
       fc.array(step, { maxLength: 60 }),
-      fc.infiniteStream(fc.double({ min: 0, max: 0.99, noNaN: true })),
+      fc.iterator(fc.double({ min: 0, max: 0.99, noNaN: true }), { minLength: Infinity }),
       (steps, draws) => {
         const q = new LinkQueue<number>({ bytesMax: 200, random: () => draws.next().value! });
         const earliestMs: number[] = [];

@@ -99,7 +99,9 @@ export async function startControl(port: number, hooks: ControlHooks): Promise<{
 function serve(socket: Socket, hooks: ControlHooks): void {
   let queue = Promise.resolve();
   const enqueue = (step: () => unknown) => {
-    queue = queue.then(async () => void (socket.writableEnded || (await step())));
+    queue = queue.then(async () => {
+      if (!socket.writableEnded) await step();
+    });
   };
   const fail = (error: string) => enqueue(() => socket.end(lineOf({ ok: false, error })));
   // A client that has half-closed the connection, as `nc` does, still gets its responses.

@@ -15,5 +15,7 @@ export function answerProbesWhileOpening(config: ServerConfig, log: LogLine): ()
   worker.on('error', (error) =>
     log('warn', 'probes get no answer until log and books are open', { error: String(error) }),
   );
-  return async () => void (await worker.terminate());
+  return async () => {
+    await worker.terminate();
+  };
 }

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { promisify } from 'node:util';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 import { segmentName } from '../../core/log/format.ts';
 import { checkIdentity, decodeHeader, originalBytesOf } from '../../core/log/header.ts';
@@ -139,7 +139,7 @@ it('compresses full segments alone, and reads any part of them as before', async
   expect(compressedFiles()).toEqual([FIRST, SECOND]);
   expect(stored(FIRST).length).toBeLessThan(plain.length / 10);
   expect(disk.size(FIRST)).toBe(plain.length);
-  fc.assert(
+  await fc.assert(
     fc.property(fc.nat(plain.length + 9), fc.nat(200_000), (offset, length) =>
       plain.subarray(offset, offset + length).equals(disk.read(FIRST, offset, length)),
     ),

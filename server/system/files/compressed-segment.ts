@@ -66,7 +66,7 @@ export class CompressedSegment {
   read(offset: number, length: number): Uint8Array {
     const end = Math.min(offset + length, this.rawBytes);
     const bytes = new Uint8Array(Math.max(0, end - offset));
-    for (let at = offset; at < end; ) {
+    for (let at = offset; at < end;) {
       const number = Math.floor(at / RAW_BLOCK_BYTES);
       const start = number * RAW_BLOCK_BYTES;
       if (this.#last?.number !== number) this.#last = { number, block: this.#block(number) };

@@ -4,7 +4,7 @@ import { FLUSH_WORKER } from '../../../package/files.ts';
 import type { DiskDone, DiskWrite } from '../../core/disk.ts';
 import { FlushMemory, FlushPhase } from './flush-memory.ts';
 
-/** The thread's name in Linux tools, from Node 24 on. */
+/** The thread's name in Linux tools. */
 const FLUSH_THREAD_NAME = 'log-flush';
 
 /**

@@ -37,7 +37,7 @@ function flush(): void {
 }
 
 function writeAll(offset: number, bytes: Uint8Array): void {
-  for (let at = 0; at < bytes.length; ) {
+  for (let at = 0; at < bytes.length;) {
     at += writeSync(memory.fd, bytes, at, bytes.length - at, offset + at);
   }
 }

@@ -117,7 +117,7 @@ export class S3Store implements SharedStore {
     const keys = new Set<string>();
     const tokens = new Set<string>();
     try {
-      for (let ContinuationToken: string | undefined; ; ) {
+      for (let ContinuationToken: string | undefined; ;) {
         const command = new ListObjectsV2Command({ ...request, ContinuationToken });
         const page = await this.#client.send(command, this.#options);
         for (const { Key } of page.Contents ?? []) keys.add(Key!);

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { shortLine, shortText } from './plain-text.ts';
 
@@ -25,8 +25,8 @@ describe('untrusted text', () => {
     );
   });
 
-  it('is always well-formed, within its length, and the same when it is shortened again', () => {
-    fc.assert(
+  it('is always well-formed, within its length, and the same when it is shortened again', async () => {
+    await fc.assert(
       fc.property(anyText, fc.integer({ min: 2, max: 14 }), (text, charsMax) => {
         const line = shortLine(text, charsMax);
         expect(line.isWellFormed()).toBe(true);

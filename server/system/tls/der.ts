@@ -63,7 +63,7 @@ export function contentOf(encoded: Buffer): Buffer {
  */
 export function childrenOf(encoded: Buffer): Buffer[] {
   const children: Buffer[] = [];
-  for (let rest = contentOf(encoded); rest.length > 0; ) {
+  for (let rest = contentOf(encoded); rest.length > 0;) {
     const { end } = boundsOf(rest);
     children.push(rest.subarray(0, end));
     rest = rest.subarray(end);

@@ -171,7 +171,7 @@ class Search {
   ): void {
     let { due, begun, hinted, waiting } = from;
     let toTry = waiting.filter((step) => step.after.length > 0 || this.#keys.overlap(step, cause!));
-    for (let hasChanged = true; hasChanged; ) {
+    for (let hasChanged = true; hasChanged;) {
       while (this.#byEnd[due]?.isDone === true) due += 1;
       const endMs = this.#byEnd[due]?.toMs ?? Infinity;
       const fresh: HistoryStep[] = [];

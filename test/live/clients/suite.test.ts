@@ -178,9 +178,9 @@ for (const [title, victim, signal] of [
 ] as const)
   scene(`${title} fails no call`, UNHARMED, async (defer) => {
     const { cluster, judge, addresses } = await start(defer);
-    defer(
-      () => void (cluster.server(victim).pid && cluster.kill(victim, 'SIGKILL', { hold: true })),
-    );
+    defer(() => {
+      if (cluster.server(victim).pid) cluster.kill(victim, 'SIGKILL', { hold: true });
+    });
     const users = await usersOf(defer, judge, {
       addresses: victim === 1 ? addresses : addresses.toReversed(),
     });

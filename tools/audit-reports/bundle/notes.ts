@@ -80,7 +80,7 @@ export class BundleNotes {
     const entries = new RowFile(join(folder, 'entries.bin'), ROW_WORDS);
     try {
       const contents = readFileSync(join(folder, 'contents.bin'));
-      for (let at = 0; entries.next(); ) {
+      for (let at = 0; entries.next();) {
         const { words } = entries;
         const kind = kindAt(words, entries.at + RECORD);
         const body = entries.at + RECORD + AuditRecordWord.body;

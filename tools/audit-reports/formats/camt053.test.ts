@@ -1,7 +1,7 @@
 import { mkdtempSync, rmSync, truncateSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterEach, describe, expect, it } from 'vitest';
 import { OwnCode, ownAccountId, TransferCode } from '../../../bank/basics/chart.ts';
 import { parseDay } from '../../../bank/basics/dates.ts';
@@ -48,7 +48,7 @@ function writeOne(currency: string, scale: number, amount: bigint): void {
 describe('a bundle as camt.053', () => {
   it('has a statement per account, whose entries lead from the opening to the closing balance', async () => {
     await fc.assert(
-      fc.asyncProperty(randomBooks(100_000n), async ({ books, from, to }) => {
+      fc.property(randomBooks(100_000n), async ({ books, from, to }) => {
         books.write(folder, from, to);
         const opening = BundleFixture.balancesOf(from);
         const closing = BundleFixture.balancesOf(to);

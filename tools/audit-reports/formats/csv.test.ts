@@ -1,7 +1,7 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterAll, expect, it } from 'vitest';
 import { parseId } from '../../terminal/parse.ts';
 import { openBundle } from '../bundle/bundle.ts';
@@ -26,7 +26,7 @@ async function rowsOf(): Promise<Record<string, string>[]> {
 
 it('has a row per transfer, and its posted amounts add up to the change of every balance', async () => {
   await fc.assert(
-    fc.asyncProperty(randomBooks(), async ({ books, from, to }) => {
+    fc.property(randomBooks(), async ({ books, from, to }) => {
       books.write(folder, from, to);
       const rows = await rowsOf();
       expect(new Set(rows.map(({ id }) => id)).size).toBe(rows.length);

@@ -1,7 +1,7 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterAll, describe, expect, it } from 'vitest';
 import { openBundle } from '../bundle/bundle.ts';
 import { surveyBundle } from '../bundle/transfers.ts';
@@ -24,7 +24,7 @@ async function written(isRunning = false): Promise<string> {
 describe('a bundle as a journal', () => {
   it('leads from the opening to the closing balances, whatever was in flight at either end', async () => {
     await fc.assert(
-      fc.asyncProperty(randomBooks(), fc.boolean(), async ({ books, from, to }, isRunning) => {
+      fc.property(randomBooks(), fc.boolean(), async ({ books, from, to }, isRunning) => {
         books.write(folder, from, to);
         const balances = readJournal(await written(isRunning));
         const sums = new Map<string, bigint>();

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { TransferFlag } from '../../../ledger/layout.ts';
 import { BundleFixture, type Cut, type FixtureAccount } from './bundle-fixture.ts';
 

@@ -31,8 +31,7 @@ const CALLS = {
 
 export type BuildCalls = typeof CALLS;
 export type BuildResponse =
-  | { readonly result: unknown }
-  | { readonly message: string; readonly code: string | null };
+  { readonly result: unknown } | { readonly message: string; readonly code: string | null };
 
 function throwIfStopped(): void {
   if (Atomics.load(workerData as Int32Array, 0) !== 0) throw new Error('the work has ended');

@@ -1,5 +1,5 @@
 import { fromBinary, fromJsonString } from '@bufbuild/protobuf';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { LedgerEvent } from '../../../client/index.ts';
 import { FeedRowSchema } from '../../../proto/evenkeel/v1/feed_pb.ts';
@@ -80,7 +80,7 @@ describe('a note', () => {
   });
 });
 
-it('encodes the same values in protobuf as in JSON', () => {
+it('encodes the same values in protobuf as in JSON', async () => {
   const below = (bits: bigint) => fc.bigInt(0n, 2n ** bits - 1n);
   const values = {
     u16: below(16n).map(Number),
@@ -96,7 +96,7 @@ it('encodes the same values in protobuf as in JSON', () => {
     return [name, isNullable ? fc.option(value) : value];
   });
   const rows = fc.record(Object.fromEntries(columns)) as unknown as fc.Arbitrary<EventRow>;
-  fc.assert(
+  await fc.assert(
     fc.property(rows, (row) => {
       const fromJson = fromJsonString(FeedRowSchema, rowJson(row));
       expect(fromBinary(FeedRowSchema, rowProtobuf(row))).toEqual(fromJson);
@@ -116,7 +116,7 @@ it.each([
   expect(partitionOf(Buffer.from(key), 9_973)).toBe((hash & 0x7fffffff) % 9_973);
 });
 
-it('splits messages into requests, in order, so that no batch is too large', () => {
+it('splits messages into requests, in order, so that no batch is too large', async () => {
   const messages = fc.array(
     fc.record({ partition: fc.nat(2), bytes: fc.nat(500) }).map(({ partition, bytes }) => ({
       topic: 't',
@@ -126,7 +126,7 @@ it('splits messages into requests, in order, so that no batch is too large', () 
     })),
     { maxLength: 60, size: 'max' },
   );
-  fc.assert(
+  await fc.assert(
     fc.property(messages, (all) => {
       const requests = requestsOf(all, 1_000);
       expect(requests.flat().map((message) => (all as unknown[]).indexOf(message))).toEqual([

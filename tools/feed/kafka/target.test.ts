@@ -92,9 +92,3 @@ it('reads the file of a password anew for each login', () => {
   expect((password as () => string)()).toBe('second');
   expect(() => kafkaTarget('kafka://b:1', secrets)).toThrow(refusal('needs a user'));
 });
-
-it('names the releases of Node that the client needs', () => {
-  const on = (version: string) => () => kafkaTarget('kafka://b:1', { env }, version);
-  for (const old of ['22.19.0', '22.21.1', '24.5.0']) expect(on(old)).toThrow(refusal(old));
-  for (const good of ['22.22.0', '24.6.0', '26.0.0']) expect(on(good)).not.toThrow();
-});

@@ -35,7 +35,7 @@ export class LakeJournal {
 
   /** Returns the journal's highest record with its number, or null if the journal is empty. */
   async last(): Promise<{ readonly number: number; readonly record: JournalRecord } | null> {
-    for (let number = await this.#highest(); number > 0; ) {
+    for (let number = await this.#highest(); number > 0;) {
       const bytes = await this.#store.get(this.#pathOf(number));
       const highest = await this.#highest();
       const name = `${this.#pathOf(number)} in ${this.#store.name}`;

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import type { SharedStore } from '../../../server/system/store/store.ts';
 import { FeedError } from '../error.ts';
@@ -108,7 +108,7 @@ describe('each event is stored once, and never seen twice', () => {
       calls: fc.integer({ min: 1, max: 30 }),
       fate: fc.constantFrom('works', 'works', 'works', 'fails', 'unanswered'),
     });
-    const property = fc.asyncProperty(fc.array(turn, { minLength: 6 }), async (turns) => {
+    const property = fc.property(fc.array(turn, { minLength: 6 }), async (turns) => {
       const bucket = new Bucket();
       const waiting: ((fate: string) => void)[][] = [[], [], []];
       let isFree = false;

@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { gzipSync } from 'node:zlib';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterAll, describe, expect, test } from 'vitest';
 import { formatDay } from '../../../bank/basics/dates.ts';
 import { type BalanceFileFormat, readBalances } from './balances.ts';
@@ -265,7 +265,7 @@ describe('a name that holds the delimiter', () => {
       delimiter: fc.constantFrom(';', ',', '|', '\t'),
       end: fc.constantFrom<string[]>([], ['']),
     });
-    const property = fc.asyncProperty(file, async ({ columns, rows, delimiter, end }) => {
+    const property = fc.property(file, async ({ columns, rows, delimiter, end }) => {
       const lines = rows.map(({ isSplit, note }, i) => {
         const name = isSplit ? `Keller${delimiter} Anna` : 'Keller';
         const cells: Record<string, string> = {

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { formatDay } from '../../../bank/basics/dates.ts';
 import { DayEnds, dayOfNumber } from './days.ts';
@@ -18,10 +18,10 @@ test.each([
   expect(last + 1n).toBe(BigInt(Date.parse(end)) * 1_000_000n);
 });
 
-test("a day's last nanosecond is in it, and the next one is in the next day", () => {
+test("a day's last nanosecond is in it, and the next one is in the next day", async () => {
   const zone = fc.constantFrom('Europe/Prague', 'America/Sao_Paulo', 'Pacific/Auckland', '-11:00');
   const minutes = fc.integer({ min: 1, max: 2_879 });
-  fc.assert(
+  await fc.assert(
     fc.property(zone, minutes, fc.integer({ min: 400, max: 30_000 }), (name, end, day) => {
       const ends = new DayEnds(name, end);
       expect([0n, 1n].map((ns) => ends.dayAt(ends.endOf(day) + ns))).toEqual([day, day + 1]);

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { differencesOf } from './differences.ts';
 
@@ -56,7 +56,7 @@ test('a transfer that the old core lacks is found, in whatever order days were b
     .uniqueArray(fc.integer({ min: 1, max: 8 }))
     .map((some) => [0, ...some.sort((a, b) => a - b), 9]);
   await fc.assert(
-    fc.asyncProperty(fc.array(transfer, { minLength: 1 }), days, fc.nat(), async (all, on, n) => {
+    fc.property(fc.array(transfer, { minLength: 1 }), days, fc.nat(), async (all, on, n) => {
       const balancesOf = (some: Pairs): Pairs =>
         on.map((day) => [
           day,

@@ -7,14 +7,7 @@ import type { CsvHeader, CsvRow, CsvSpec } from './types.ts';
  * adding up the rows shows whether it is a total.
  */
 export type LineKind =
-  | 'row'
-  | 'sum'
-  | 'total'
-  | 'count'
-  | 'header'
-  | 'other header'
-  | 'rule'
-  | 'text';
+  'row' | 'sum' | 'total' | 'count' | 'header' | 'other header' | 'rule' | 'text';
 
 const TOTALS =
   'totals?|totale|totaal|totaux|sum|summe|summa|suma|somme|gesamt|insgesamt|celkem|spolu|razem|toplam|итого|всего';

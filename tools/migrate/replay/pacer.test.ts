@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { type PacerClock, pace, parseRate, type ReplayRate } from './pacer.ts';
 
@@ -49,12 +49,12 @@ describe('a pacer', () => {
 
   test('holds for any rate and any timer', async () => {
     await fc.assert(
-      fc.asyncProperty(
+      fc.property(
         fc.integer({ min: 1, max: 300 }),
         fc.double({ min: 0.5, max: 50_000, noNaN: true }),
-        fc.infiniteStream(fc.double({ min: -4, max: 30, noNaN: true })),
+        fc.iterator(fc.double({ min: -4, max: 30, noNaN: true }), { minLength: Infinity }),
         async (rows, rate, lateness) => {
-          const late = () => lateness.next().value;
+          const late = () => lateness.next().value!;
           const releasedMs = await releases(rows, rate, new FakeClock(late));
           expect(releasedMs).toHaveLength(rows);
           releasedMs.forEach((atMs, row) => {

@@ -261,7 +261,7 @@ export class CheckedTable {
   untrack({ start, end }: KeyRange): number {
     return this.#connection.atomically(() => {
       for (const index of this.#partial) this.#connection.get(index).untrack({ start, end });
-      for (let count = 0; ; ) {
+      for (let count = 0; ;) {
         const keys: Uint32Array[] = [];
         const take: EntryVisitor = (words, at) =>
           keys.push(words.slice(at, at + this.#keyWords)) > 0;

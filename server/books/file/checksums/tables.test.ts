@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import Sqlite from 'better-sqlite3';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { Random } from '../../../../ledger/testing/random.ts';
 import { BooksReader } from '../../read/reader.ts';
@@ -43,7 +43,7 @@ test('every table, index and column of the books is in a tree', () => {
   });
 });
 
-test('a table reads as a sorted map, through splits, merges and rollbacks', () => {
+test('a table reads as a sorted map, through splits, merges and rollbacks', async () => {
   const keyOf = (n: number) => [Buffer.alloc(16, n >> 8), BigInt(n & 0xff) - 9n];
   const property = fc.property(fc.nat(), (seed) =>
     withEmptyBooks((database) => {
@@ -82,7 +82,7 @@ test('a table reads as a sorted map, through splits, merges and rollbacks', () =
       }
     }),
   );
-  fc.assert(property, { numRuns: 3 });
+  await fc.assert(property, { numRuns: 3 });
 });
 
 test('the trees stop growing when most old rows are deleted', () => {

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { RecordFields } from './schema.ts';
 
 /** Gives all lengths in bytes equally often, and often numbers whose low words are 0. */

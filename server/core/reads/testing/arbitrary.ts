@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { ModelUnit, type Step } from './model.ts';
 
 const step: fc.Arbitrary<Step> = fc.record({
