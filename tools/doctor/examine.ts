@@ -10,6 +10,7 @@ import { bankFindings, exposureFindings, settingFindings } from './exposure.ts';
 import { fileFindings } from './files.ts';
 import { bareMessage, type DoctorFinding, fail, ok, warn } from './finding.ts';
 import { forecastFindings } from './forecast.ts';
+import { memoryFindings } from './memory.ts';
 import { nameFindings } from './names.ts';
 import { openFilesFinding, openFilesMax } from './open-files.ts';
 import { portFindings } from './ports.ts';
@@ -38,6 +39,7 @@ export async function runDoctor(
     ...fileFindings(config, source[0]),
     ...diskFindings(config),
     ...restoredFindings(config, keys),
+    ...memoryFindings(config),
     conversionFinding(config),
     encryptionFinding(config.dataDir),
     openFilesFinding(config, openFilesMax()),

@@ -4,6 +4,7 @@ import Sqlite, { type Database } from 'better-sqlite3';
 import { EvenkeelError } from '../../core/error.ts';
 import { lockFile } from '../../system/files/lock-file.ts';
 import { syncPath } from '../../system/files/sync-path.ts';
+import { scaledCacheSize } from '../../system/memory-budget.ts';
 import { closedOnError, closing } from './closing.ts';
 import { isCorruption } from './corruption.ts';
 import { assertIdentity, createSchema, hasSchema, readMeta } from './schema.ts';
@@ -91,7 +92,7 @@ export function openToWrite(file: string): Database {
     database.pragma('checkpoint_fullfsync = ON');
     database.pragma('wal_autocheckpoint = 0');
     database.pragma(`journal_size_limit = ${WAL_BYTES_KEPT}`);
-    database.pragma(`cache_size = -${WRITER_CACHE_KIB}`);
+    database.pragma(`cache_size = -${scaledCacheSize(WRITER_CACHE_KIB)}`);
   });
 }
 
@@ -101,7 +102,7 @@ export function openToWrite(file: string): Database {
  */
 export function limitWriterCache(database: Database, writers: number): void {
   const share = Math.floor(WRITER_CACHES_KIB_MAX / writers);
-  database.pragma(`cache_size = -${Math.min(WRITER_CACHE_KIB, share)}`);
+  database.pragma(`cache_size = -${scaledCacheSize(Math.min(WRITER_CACHE_KIB, share))}`);
 }
 
 /**
@@ -116,7 +117,7 @@ export function openToBuild(file: string): Database {
     database.pragma('journal_mode = DELETE');
     database.pragma('synchronous = FULL');
     database.pragma('fullfsync = ON');
-    database.pragma(`cache_size = -${WRITER_CACHE_KIB}`);
+    database.pragma(`cache_size = -${scaledCacheSize(WRITER_CACHE_KIB)}`);
   });
 }
 
@@ -128,12 +129,14 @@ export function openToLoad(file: string): Database {
   return open(file, false, (database) => {
     database.pragma('journal_mode = MEMORY');
     database.pragma('synchronous = OFF');
-    database.pragma(`cache_size = -${WRITER_CACHE_KIB}`);
+    database.pragma(`cache_size = -${scaledCacheSize(WRITER_CACHE_KIB)}`);
   });
 }
 
 export function openToRead(file: string): Database {
-  return open(file, true, (database) => database.pragma(`cache_size = -${READER_CACHE_KIB}`));
+  return open(file, true, (database) =>
+    database.pragma(`cache_size = -${scaledCacheSize(READER_CACHE_KIB)}`),
+  );
 }
 
 /**

@@ -1,4 +1,5 @@
 import type { Database } from 'better-sqlite3';
+import { scaledCacheSize } from '../../system/memory-budget.ts';
 import { tableOf, tablesOf } from '../file/checksums/tables.ts';
 import { BLOCK_ENTRIES, type RunBlock } from './block.ts';
 import {
@@ -72,8 +73,11 @@ export class RunReader {
   constructor(database: Database) {
     this.#database = database;
     this.#store = new RunStore(database);
-    this.#idSegments = new SegmentCache(this.#store, SEGMENT_CACHE_BYTES.ids);
-    this.#otherSegments = new SegmentCache(this.#store, SEGMENT_CACHE_BYTES.others);
+    this.#idSegments = new SegmentCache(this.#store, scaledCacheSize(SEGMENT_CACHE_BYTES.ids));
+    this.#otherSegments = new SegmentCache(
+      this.#store,
+      scaledCacheSize(SEGMENT_CACHE_BYTES.others),
+    );
   }
 
   /** Runs `read` in one transaction, after reloading the list of runs if it has changed. */
@@ -151,7 +155,7 @@ export class RunReader {
     const { keyWords, entryWords } = index;
     const step = reversed ? -1 : 1;
     const cache = index === IDS ? this.#idSegments : this.#otherSegments;
-    for (let key = reversed ? to : from; ; ) {
+    for (let key = reversed ? to : from; ;) {
       const segment = cache.segment(index, run, key);
       for (let at = segment.reaching(key); at >= 0 && at < segment.count; at += step) {
         const fence = segment.fence(at);

@@ -1,8 +1,8 @@
-import { totalmem } from 'node:os';
 import type { Release } from '../../core/release.ts';
 import { ID_FILTER_MEMORY_SHARE } from '../../core/server/id-filter-memory.ts';
 import { accountsMaxOf } from '../../core/server/memory.ts';
 import type { ServerOptions } from '../../core/server/server.ts';
+import { availableMemory, scaledCacheSize } from '../memory-budget.ts';
 import type { ServerConfig } from './config.ts';
 
 /**
@@ -32,7 +32,7 @@ export function coreOptions(
     release,
     ...consensus,
     segmentBytes: limits.segmentBytes,
-    logCacheBytes: limits.logCacheBytes,
+    logCacheBytes: scaledCacheSize(limits.logCacheBytes, memoryOf(config)),
     logKeepBytes: limits.logKeepBytes,
     copyBytesPerSecond: limits.snapshotBytesPerSecond,
     diskReserveBytes: limits.diskReserveBytes,
@@ -43,9 +43,8 @@ export function coreOptions(
 }
 
 /**
- * Returns the server's memory budget in bytes: the configured one, or else the cgroup's limit or
- * the machine's memory. An unlimited cgroup reports 0, or more than the machine has.
+ * Returns the server's memory budget in bytes: the configured one, or else all that is available.
  */
 export function memoryOf({ limits }: ServerConfig): number {
-  return limits.memoryBytes || Math.min(totalmem(), process.constrainedMemory() || Infinity);
+  return limits.memoryBytes || availableMemory();
 }

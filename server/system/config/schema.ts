@@ -170,7 +170,8 @@ const limitsSchema = z.strictObject({
     unit: 'bytes',
   }),
   logCacheBytes: bytes(4 * MIB, 4_096 * MIB, 64 * MIB).meta({
-    description: 'Memory for recent log entries, which lagging peers then get without a disk read.',
+    description:
+      'Memory for recent log entries, which lagging peers then get without a disk read. A server with under 3 GiB uses only a share of it.',
     unit: 'bytes',
   }),
   logKeepBytes: bytes(MIB, 1_048_576 * MIB, 1_024 * MIB).meta({
