@@ -38,6 +38,7 @@ import {
   encodeAddServer,
   encodeLedger,
   encodeRemoveServers,
+  encodeServerAddress,
   encodeZone,
 } from './cluster-changes.ts';
 import { decodeOpenCrossings, type OpenCrossings, type OpenCrossingsQuery } from './crossings.ts';
@@ -517,6 +518,17 @@ export class EvenkeelClient {
   ): Promise<void> {
     const encode = () => encodeRemoveServers(ids, options.acceptRisk === true);
     return this.#change('RemoveServers', encode, options);
+  }
+
+  /**
+   * Records the new addresses of a server that is already running there. Rejects with `not_found`, or
+   * with `failed_precondition` and the reason.
+   */
+  setServerAddress(
+    server: Omit<ClusterServer, 'zone' | 'certName'>,
+    options: CallOptions = {},
+  ): Promise<void> {
+    return this.#change('SetServerAddress', () => encodeServerAddress(server), options);
   }
 
   /** Moves all leaders out of the zone, which leads no unit until `restoreZone`. */

@@ -3,6 +3,7 @@ import {
   AddServerRequestSchema,
   CreateLedgerRequestSchema,
   RemoveServersRequestSchema,
+  SetServerAddressRequestSchema,
 } from '../proto/evenkeel/v1/cluster_pb.ts';
 import { ClientError } from './error.ts';
 import { encodeRequest } from './messages.ts';
@@ -26,6 +27,12 @@ export function encodeAddServer(server: ClusterServer): Buffer {
     'address',
     'peerAddress',
   ]);
+}
+
+export function encodeServerAddress(server: Omit<ClusterServer, 'zone' | 'certName'>): Buffer {
+  checkServerId(checkedObject('server', server).id);
+  const request = { ...server, serverId: server.id };
+  return encodeRequest(SetServerAddressRequestSchema, request, ['address', 'peerAddress']);
 }
 
 export function encodeRemoveServers(ids: readonly number[], acceptRisk: boolean): Buffer {

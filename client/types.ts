@@ -398,7 +398,7 @@ export interface Topology {
         /** The shortest election timeout in any other city: the setting `candidacyRemoteMs.min`. */
         readonly remoteMinMs: number;
         readonly remoteMaxMs: number;
-        /** For each peer, the latest heartbeat round trip that took at most 200 ms. */
+        /** For each peer, the round-trip time of the latest heartbeat. */
         readonly roundTrips: readonly { readonly serverId: number; readonly ms: number }[];
       }
     | undefined;
@@ -415,6 +415,11 @@ export interface Topology {
   readonly archive?:
     | {
         readonly hasAuditLog: boolean;
+        /**
+         * The time of the newest backup that the server knows of, in milliseconds since 1970, or 0.
+         * It may be up to an hour too early, except on the server that the backup job called.
+         */
+        readonly lastBackupMs?: number;
         readonly minimumDays: number;
         /**
          * The number of the consistent snapshot up to which rows are archived, or 0 if none are.
@@ -456,6 +461,8 @@ export interface Topology {
          * servers up to release 0.2.0.
          */
         readonly chain?: readonly { readonly fromMs: number; readonly untilMs: number }[];
+        /** The callers that have lately used a certificate that is overdue for renewal. */
+        readonly expiringClients?: readonly { readonly name: string; readonly untilMs: number }[];
         /** Why the server can't use its certificate files as they are now. Empty if it can. */
         readonly filesProblem: string;
       }

@@ -194,6 +194,8 @@ export const RuleVersion = {
    * grants and the role `onboarder`, and audit keys may be retired. No ledger rule changes.
    */
   accessControls: 27,
+  /** From this version, the registry may change a server's addresses. No ledger rule changes. */
+  changedAddresses: 27,
   /** The newest version that this release can apply. */
   last: 27,
 } as const;

@@ -5,6 +5,7 @@ import { FailedError } from '../../tools/terminal/exit.ts';
 import { printOut } from '../../tools/terminal/show.ts';
 import { withServers } from '../cluster/connect.ts';
 import { clientCredentials } from '../cluster/credentials.ts';
+import { NEW_POLICY_ADVICE } from '../cluster/policy-advice.ts';
 import { queryAll, viewsOf } from '../cluster/query-servers.ts';
 import type { ServersFlags } from '../cluster/servers-flags.ts';
 
@@ -24,7 +25,7 @@ async function rotateKeys(flags: ServersFlags): Promise<void> {
   const calls = new AuditCalls(new UserCalls(clientCredentials(flags)));
   try {
     const generation = await calls.rotateKeys(address, ROTATION_MS_MAX);
-    const text = `line ${generation + 1} of the secret file signs from now on: give auditors what 'evenkeel audit policy' prints`;
+    const text = `line ${generation + 1} of the secret file signs from now on\n${NEW_POLICY_ADVICE}`;
     printOut(flags, { generation }, text);
   } catch (error) {
     throw new FailedError((error as Error).message, { cause: error });

@@ -21,6 +21,12 @@ export function register(program: Command): void {
   withCa(cert.command('client <name>')).action(makeClient);
   cert
     .command('renew <file...>')
+    .option(
+      '--host <name>',
+      "another DNS name or IP address for a server's certificate; repeatable",
+      addValue,
+      [],
+    )
     .option('--days <n>', 'how long they are valid', `${LEAF_DAYS}`)
     .option(
       '--ca-dir <folder>',

@@ -62,13 +62,15 @@ export async function makeServer(
   name: string,
   flags: SignedFlags & { readonly host: readonly string[] },
 ): Promise<void> {
-  for (const host of [name, ...flags.host]) {
-    if (isCertName(host) && (!host.includes(':') || isIPv6(host))) continue;
-    throw new MisuseError(
-      `${quoted(host)} must be a DNS name or an IP address, without wildcard and port`,
-    );
-  }
+  for (const host of [name, ...flags.host]) checkHost(host);
   await makeSigned(name, flags, (ca, validity) => issueServer(ca, [name, ...flags.host], validity));
+}
+
+function checkHost(host: string): void {
+  if (isCertName(host) && (!host.includes(':') || isIPv6(host))) return;
+  throw new MisuseError(
+    `${quoted(host)} must be a DNS name or an IP address, without wildcard and port`,
+  );
 }
 
 export async function makeClient(name: string, flags: SignedFlags): Promise<void> {
@@ -82,9 +84,12 @@ export async function makeClient(name: string, flags: SignedFlags): Promise<void
  */
 export async function renew(
   certFiles: readonly string[],
-  flags: Pick<SignedFlags, 'days' | 'json' | 'caDir'>,
+  flags: Pick<SignedFlags, 'days' | 'json' | 'caDir'> & { readonly host: readonly string[] },
 ): Promise<void> {
   const { fromMs, untilMs } = validityOf(flags);
+  for (const host of flags.host) checkHost(host);
+  if (flags.host.length > 0 && certFiles.length > 1)
+    throw new MisuseError('--host: give one certificate, so that no two servers share a name');
   const renewals = await Promise.all(
     certFiles.map(async (certFile) => {
       if (!certFile.endsWith('.crt'))
@@ -100,7 +105,7 @@ export async function renew(
         );
       const subject = {
         commonNames: commonNamesOf(old),
-        hosts: hostsOf(old),
+        hosts: [...new Set([...hostsOf(old), ...flags.host])],
         uris: altNames(old, 'URI:'),
         uses: Object.values(KeyUse).filter((use) => allowsUse(old, use)),
       };

@@ -1,5 +1,3 @@
-import { spawn } from 'node:child_process';
-import { once } from 'node:events';
 import type { Command } from 'commander';
 import type { EvenkeelClient } from '../../client/index.ts';
 import type { ServerConfig } from '../../server/system/config/config.ts';
@@ -17,7 +15,9 @@ import {
 } from './change.ts';
 import { withClient } from './connect.ts';
 import { checkAllKnowCertNames, replicaSummary, unitsBehind } from './new-member.ts';
+import { NEW_POLICY_ADVICE } from './policy-advice.ts';
 import { queryServer } from './query-servers.ts';
+import { runStartCommand } from './start-command.ts';
 import { isSettledIn, type PollState, unitsLeft, watchCluster } from './watch-cluster.ts';
 
 interface Flags extends ChangeFlags {
@@ -67,6 +67,7 @@ async function run(idText: string, given: Flags): Promise<void> {
       { serverId: id, formerServerId: formerId, ...facts },
       `server ${id} has replaced server ${formerId}, and ${state}${text}`,
     );
+    console.error(NEW_POLICY_ADVICE);
   });
 }
 
@@ -107,20 +108,11 @@ async function replace(
     });
     progress.done();
     if (flags.start === undefined) progress.note(`start server ${id} now, unless it runs`);
-    else await start(flags.start);
+    else await runStartCommand(flags.start);
     return id;
   } finally {
     progress.stop();
   }
-}
-
-async function start(line: string): Promise<void> {
-  const child = spawn(line, { shell: true, stdio: ['ignore', process.stderr, process.stderr] });
-  const [code, signal] = (await once(child, 'exit')) as [number | null, string | null];
-  if (code === 0) return;
-  throw new FailedError(
-    `start_failed: '${line}' has exited with ${code ?? signal}; correct that, and run this again`,
-  );
 }
 
 /**

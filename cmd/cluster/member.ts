@@ -8,7 +8,9 @@ import { type ChangeFlags, MOVE_TIMEOUT_SECONDS, parseServerId, withChange } fro
 import { type ConnectionFlags, withClient, withConnection } from './connect.ts';
 import { register as readmit } from './member-readmit.ts';
 import { register as replace } from './member-replace.ts';
+import { register as setAddress } from './member-set-address.ts';
 import { checkAllKnowCertNames, replicaSummary, unitsBehind } from './new-member.ts';
+import { NEW_POLICY_ADVICE } from './policy-advice.ts';
 import { queryServer } from './query-servers.ts';
 import { isSettledIn, unitsLeft, watchCluster } from './watch-cluster.ts';
 
@@ -53,6 +55,7 @@ export function register(program: Command): void {
     withClient(flags, (client) => remove(client, ids, flags)),
   );
   replace(member);
+  setAddress(member);
   readmit(member);
   withConnection(asList(member.command('list'))).action((flags: ConnectionFlags) =>
     withClient(flags, (client) => list(client, flags)),
@@ -66,6 +69,7 @@ async function add(client: EvenkeelClient, idText: string, flags: AddFlags): Pro
   await client.addServer({ id, zone, address, peerAddress, certName });
   const { voting, standsByIn, text } = await awaitAddition(client, id, flags);
   printOut(flags, { added: id, zone, voting, standsByIn, serverId: id }, text);
+  console.error(NEW_POLICY_ADVICE);
 }
 
 /**

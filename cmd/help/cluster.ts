@@ -57,6 +57,11 @@ export const CLUSTER_HELP: Readonly<Record<string, HelpText>> = {
     'Give the addresses of a server that has lost its disk to a new server. Run it on that machine, with the new disk mounted. If it is interrupted, run it again.',
     "member replace 3 --config /etc/evenkeel/config.json --start 'systemctl start evenkeel'",
   ],
+  'member set-address': [
+    "change a server's IP address or host name",
+    'Move a server, with its data, to another IP address or host name. Its ports stay. The command rewrites the configurations, waits until the server answers there, and has all other servers follow without a restart. If it is interrupted, run it again.',
+    "member set-address 3 10.1.0.9 --config /etc/evenkeel/config.json --start 'systemctl restart evenkeel'",
+  ],
   'member readmit': [
     'let a refused server rejoin with the data that it has',
     'Declare the data folder of a server that exits with disk_replaced to be the real one. Use it if a clone has taken its place, or if most servers were restored from snapshots. Run it on that machine, and then start the server. It needs no other server, and the server keeps its books.',

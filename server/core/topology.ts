@@ -134,11 +134,16 @@ export interface TopologyServer {
   readonly id: ServerId;
   readonly zone: string;
   /**
-   * The host:port for clients. Only servers that were added later have addresses here; the founding
-   * servers' addresses are in the configuration.
+   * The host:port for clients. Only servers that were added later or have moved have addresses here;
+   * the founding servers' addresses are in the configuration.
    */
   readonly address?: string;
   readonly peerAddress?: string;
+  /**
+   * The latest peer addresses that the server had before an operator changed them. A configuration that still
+   * lists one of them is out of date, and is overridden.
+   */
+  readonly formerPeerAddresses?: readonly string[];
   /**
    * The name in the TLS certificate of a server that was added later, if it differs from the host
    * of its peer address.

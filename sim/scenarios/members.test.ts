@@ -10,7 +10,10 @@ import { World, type WorldOptions } from '../world/world.ts';
 
 const seed = Number(process.env.EVENKEEL_SEED ?? 1) >>> 0;
 const SECOND_US = 1_000_000;
-const place = (id: number, zone: string): Required<Omit<TopologyServer, 'certName'>> => ({
+const place = (
+  id: number,
+  zone: string,
+): Required<Omit<TopologyServer, 'certName' | 'formerPeerAddresses'>> => ({
   id,
   zone,
   address: `127.0.0.1:${7400 + id}`,

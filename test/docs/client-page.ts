@@ -2,8 +2,8 @@
 // comments that editors show. The page is also the README of the client's package, so it can link
 // only to itself.
 import { posix } from 'node:path';
-import type { Node, SourceFile } from 'typescript/unstable/ast';
-import * as is from 'typescript/unstable/ast/is';
+import type { Node, SourceFile } from 'typescript/ast';
+import * as is from 'typescript/ast/is';
 import { parse, type Sources } from '../sources.ts';
 
 /** The methods in the order in which a new user meets them. */
@@ -42,6 +42,7 @@ const METHODS: Readonly<Record<string, readonly string[]>> = {
     'openCrossings',
     'addServer',
     'removeServers',
+    'setServerAddress',
     'drainZone',
     'restoreZone',
     'addZone',

@@ -43,6 +43,6 @@ export function restoreFailed(what: string, cause: unknown): EvenkeelError {
  * `backup_changed` because the backup may be intact and the policy wrong.
  */
 export function backupUnsigned(what: string, cause: unknown): EvenkeelError {
-  const text = `backup_unsigned: ${what} is not signed as the policy asks: ${(cause as Error).message}; use what 'evenkeel audit policy' printed for this cluster at the time of the cut. If you did, the cut is forged`;
+  const text = `backup_unsigned: ${what} is not signed as the policy asks: ${(cause as Error).message}; use what 'evenkeel audit policy' printed for this cluster at the time of the cut, which changes with each key rotation and each new server. If you did, the cut is forged`;
   return new EvenkeelError('backup_unsigned', text, { cause });
 }

@@ -915,7 +915,8 @@ func (x *Timing) GetRoundTrips() []*RoundTrip {
 	return nil
 }
 
-// The latest round-trip time of a heartbeat to one peer. Round trips above 200 ms are ignored.
+// The latest round-trip time of a heartbeat to one peer. Releases up to 0.5.0 ignore round trips
+// above 200 ms.
 type RoundTrip struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	ServerId      uint32                 `protobuf:"varint,1,opt,name=server_id,json=serverId,proto3" json:"server_id,omitempty"`
@@ -987,7 +988,11 @@ type ArchiveStatus struct {
 	// The SHA-256 of the manifest of the base backup at the horizon, in hex.
 	BaseHash string `protobuf:"bytes,7,opt,name=base_hash,json=baseHash,proto3" json:"base_hash,omitempty"`
 	// Whether the server keeps audit logs. A server without them refuses Archive.
-	HasAuditLog   bool `protobuf:"varint,8,opt,name=has_audit_log,json=hasAuditLog,proto3" json:"has_audit_log,omitempty"`
+	HasAuditLog bool `protobuf:"varint,8,opt,name=has_audit_log,json=hasAuditLog,proto3" json:"has_audit_log,omitempty"`
+	// The time of the newest backup that the server knows of, in milliseconds since 1970. It is exact on the
+	// server that the backup job called, and up to an hour earlier on the others. 0 if there is none, and up to
+	// release 0.5.0.
+	LastBackupMs  uint64 `protobuf:"varint,9,opt,name=last_backup_ms,json=lastBackupMs,proto3" json:"last_backup_ms,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1076,6 +1081,13 @@ func (x *ArchiveStatus) GetHasAuditLog() bool {
 		return x.HasAuditLog
 	}
 	return false
+}
+
+func (x *ArchiveStatus) GetLastBackupMs() uint64 {
+	if x != nil {
+		return x.LastBackupMs
+	}
+	return 0
 }
 
 // An extrapolation from the growth of a server's replicas over the last week, or over the last day if that
@@ -3018,9 +3030,12 @@ type Tls struct {
 	FilesProblem string `protobuf:"bytes,4,opt,name=files_problem,json=filesProblem,proto3" json:"files_problem,omitempty"`
 	// The validity period of the certificate, and then of each CA on its path. Empty up to release
 	// 0.2.0.
-	Chain         []*Validity `protobuf:"bytes,5,rep,name=chain,proto3" json:"chain,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Chain []*Validity `protobuf:"bytes,5,rep,name=chain,proto3" json:"chain,omitempty"`
+	// The callers that have used a certificate that is overdue for renewal within the last day. Empty up to
+	// release 0.5.0.
+	ExpiringClients []*ExpiringClient `protobuf:"bytes,6,rep,name=expiring_clients,json=expiringClients,proto3" json:"expiring_clients,omitempty"`
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
 }
 
 func (x *Tls) Reset() {
@@ -3088,6 +3103,67 @@ func (x *Tls) GetChain() []*Validity {
 	return nil
 }
 
+func (x *Tls) GetExpiringClients() []*ExpiringClient {
+	if x != nil {
+		return x.ExpiringClients
+	}
+	return nil
+}
+
+type ExpiringClient struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The caller's name, as grants have it.
+	Name string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	// The earliest expiry in the chain of its certificate, in milliseconds since 1970.
+	UntilMs       float64 `protobuf:"fixed64,2,opt,name=until_ms,json=untilMs,proto3" json:"until_ms,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ExpiringClient) Reset() {
+	*x = ExpiringClient{}
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[42]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ExpiringClient) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ExpiringClient) ProtoMessage() {}
+
+func (x *ExpiringClient) ProtoReflect() protoreflect.Message {
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[42]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ExpiringClient.ProtoReflect.Descriptor instead.
+func (*ExpiringClient) Descriptor() ([]byte, []int) {
+	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{42}
+}
+
+func (x *ExpiringClient) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *ExpiringClient) GetUntilMs() float64 {
+	if x != nil {
+		return x.UntilMs
+	}
+	return 0
+}
+
 // The period in which a certificate is valid, in milliseconds since 1970.
 type Validity struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -3099,7 +3175,7 @@ type Validity struct {
 
 func (x *Validity) Reset() {
 	*x = Validity{}
-	mi := &file_evenkeel_v1_cluster_proto_msgTypes[42]
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3111,7 +3187,7 @@ func (x *Validity) String() string {
 func (*Validity) ProtoMessage() {}
 
 func (x *Validity) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_cluster_proto_msgTypes[42]
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3124,7 +3200,7 @@ func (x *Validity) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Validity.ProtoReflect.Descriptor instead.
 func (*Validity) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{42}
+	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *Validity) GetFromMs() float64 {
@@ -3151,7 +3227,7 @@ type Program struct {
 
 func (x *Program) Reset() {
 	*x = Program{}
-	mi := &file_evenkeel_v1_cluster_proto_msgTypes[43]
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3163,7 +3239,7 @@ func (x *Program) String() string {
 func (*Program) ProtoMessage() {}
 
 func (x *Program) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_cluster_proto_msgTypes[43]
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3176,7 +3252,7 @@ func (x *Program) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Program.ProtoReflect.Descriptor instead.
 func (*Program) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{43}
+	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *Program) GetVersion() string {
@@ -3200,7 +3276,7 @@ type AuditTrouble struct {
 
 func (x *AuditTrouble) Reset() {
 	*x = AuditTrouble{}
-	mi := &file_evenkeel_v1_cluster_proto_msgTypes[44]
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3212,7 +3288,7 @@ func (x *AuditTrouble) String() string {
 func (*AuditTrouble) ProtoMessage() {}
 
 func (x *AuditTrouble) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_cluster_proto_msgTypes[44]
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3225,7 +3301,7 @@ func (x *AuditTrouble) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AuditTrouble.ProtoReflect.Descriptor instead.
 func (*AuditTrouble) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{44}
+	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *AuditTrouble) GetLog() uint32 {
@@ -3260,7 +3336,7 @@ type RefusedPeer struct {
 
 func (x *RefusedPeer) Reset() {
 	*x = RefusedPeer{}
-	mi := &file_evenkeel_v1_cluster_proto_msgTypes[45]
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3272,7 +3348,7 @@ func (x *RefusedPeer) String() string {
 func (*RefusedPeer) ProtoMessage() {}
 
 func (x *RefusedPeer) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_cluster_proto_msgTypes[45]
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3285,7 +3361,7 @@ func (x *RefusedPeer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RefusedPeer.ProtoReflect.Descriptor instead.
 func (*RefusedPeer) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{45}
+	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *RefusedPeer) GetServerId() uint32 {
@@ -3323,7 +3399,7 @@ type Recovery struct {
 
 func (x *Recovery) Reset() {
 	*x = Recovery{}
-	mi := &file_evenkeel_v1_cluster_proto_msgTypes[46]
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3335,7 +3411,7 @@ func (x *Recovery) String() string {
 func (*Recovery) ProtoMessage() {}
 
 func (x *Recovery) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_cluster_proto_msgTypes[46]
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3348,7 +3424,7 @@ func (x *Recovery) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Recovery.ProtoReflect.Descriptor instead.
 func (*Recovery) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{46}
+	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *Recovery) GetUnitId() uint32 {
@@ -3403,7 +3479,7 @@ type Zone struct {
 
 func (x *Zone) Reset() {
 	*x = Zone{}
-	mi := &file_evenkeel_v1_cluster_proto_msgTypes[47]
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3415,7 +3491,7 @@ func (x *Zone) String() string {
 func (*Zone) ProtoMessage() {}
 
 func (x *Zone) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_cluster_proto_msgTypes[47]
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3428,7 +3504,7 @@ func (x *Zone) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Zone.ProtoReflect.Descriptor instead.
 func (*Zone) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{47}
+	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *Zone) GetName() string {
@@ -3473,7 +3549,7 @@ type Server struct {
 
 func (x *Server) Reset() {
 	*x = Server{}
-	mi := &file_evenkeel_v1_cluster_proto_msgTypes[48]
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3485,7 +3561,7 @@ func (x *Server) String() string {
 func (*Server) ProtoMessage() {}
 
 func (x *Server) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_cluster_proto_msgTypes[48]
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3498,7 +3574,7 @@ func (x *Server) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Server.ProtoReflect.Descriptor instead.
 func (*Server) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{48}
+	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *Server) GetId() uint32 {
@@ -3548,7 +3624,7 @@ type LedgerInfo struct {
 
 func (x *LedgerInfo) Reset() {
 	*x = LedgerInfo{}
-	mi := &file_evenkeel_v1_cluster_proto_msgTypes[49]
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3560,7 +3636,7 @@ func (x *LedgerInfo) String() string {
 func (*LedgerInfo) ProtoMessage() {}
 
 func (x *LedgerInfo) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_cluster_proto_msgTypes[49]
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3573,7 +3649,7 @@ func (x *LedgerInfo) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LedgerInfo.ProtoReflect.Descriptor instead.
 func (*LedgerInfo) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{49}
+	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *LedgerInfo) GetNumber() uint32 {
@@ -3630,7 +3706,7 @@ type CreateLedgerRequest struct {
 
 func (x *CreateLedgerRequest) Reset() {
 	*x = CreateLedgerRequest{}
-	mi := &file_evenkeel_v1_cluster_proto_msgTypes[50]
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3642,7 +3718,7 @@ func (x *CreateLedgerRequest) String() string {
 func (*CreateLedgerRequest) ProtoMessage() {}
 
 func (x *CreateLedgerRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_cluster_proto_msgTypes[50]
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3655,7 +3731,7 @@ func (x *CreateLedgerRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateLedgerRequest.ProtoReflect.Descriptor instead.
 func (*CreateLedgerRequest) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{50}
+	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *CreateLedgerRequest) GetNumber() uint32 {
@@ -3697,7 +3773,7 @@ type CreateLedgerResponse struct {
 
 func (x *CreateLedgerResponse) Reset() {
 	*x = CreateLedgerResponse{}
-	mi := &file_evenkeel_v1_cluster_proto_msgTypes[51]
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3709,7 +3785,7 @@ func (x *CreateLedgerResponse) String() string {
 func (*CreateLedgerResponse) ProtoMessage() {}
 
 func (x *CreateLedgerResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_cluster_proto_msgTypes[51]
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3722,7 +3798,7 @@ func (x *CreateLedgerResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateLedgerResponse.ProtoReflect.Descriptor instead.
 func (*CreateLedgerResponse) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{51}
+	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *CreateLedgerResponse) GetLedger() *LedgerInfo {
@@ -3747,7 +3823,7 @@ type ListLedgersRequest struct {
 
 func (x *ListLedgersRequest) Reset() {
 	*x = ListLedgersRequest{}
-	mi := &file_evenkeel_v1_cluster_proto_msgTypes[52]
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3759,7 +3835,7 @@ func (x *ListLedgersRequest) String() string {
 func (*ListLedgersRequest) ProtoMessage() {}
 
 func (x *ListLedgersRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_cluster_proto_msgTypes[52]
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3772,7 +3848,7 @@ func (x *ListLedgersRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListLedgersRequest.ProtoReflect.Descriptor instead.
 func (*ListLedgersRequest) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{52}
+	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{53}
 }
 
 type ListLedgersResponse struct {
@@ -3784,7 +3860,7 @@ type ListLedgersResponse struct {
 
 func (x *ListLedgersResponse) Reset() {
 	*x = ListLedgersResponse{}
-	mi := &file_evenkeel_v1_cluster_proto_msgTypes[53]
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3796,7 +3872,7 @@ func (x *ListLedgersResponse) String() string {
 func (*ListLedgersResponse) ProtoMessage() {}
 
 func (x *ListLedgersResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_cluster_proto_msgTypes[53]
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3809,7 +3885,7 @@ func (x *ListLedgersResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListLedgersResponse.ProtoReflect.Descriptor instead.
 func (*ListLedgersResponse) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{53}
+	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *ListLedgersResponse) GetLedgers() []*LedgerInfo {
@@ -3831,7 +3907,7 @@ type AddServerRequest struct {
 
 func (x *AddServerRequest) Reset() {
 	*x = AddServerRequest{}
-	mi := &file_evenkeel_v1_cluster_proto_msgTypes[54]
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3843,7 +3919,7 @@ func (x *AddServerRequest) String() string {
 func (*AddServerRequest) ProtoMessage() {}
 
 func (x *AddServerRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_cluster_proto_msgTypes[54]
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3856,7 +3932,7 @@ func (x *AddServerRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AddServerRequest.ProtoReflect.Descriptor instead.
 func (*AddServerRequest) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{54}
+	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *AddServerRequest) GetServer() *Server {
@@ -3881,7 +3957,7 @@ type AddServerResponse struct {
 
 func (x *AddServerResponse) Reset() {
 	*x = AddServerResponse{}
-	mi := &file_evenkeel_v1_cluster_proto_msgTypes[55]
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3893,7 +3969,7 @@ func (x *AddServerResponse) String() string {
 func (*AddServerResponse) ProtoMessage() {}
 
 func (x *AddServerResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_cluster_proto_msgTypes[55]
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3906,7 +3982,7 @@ func (x *AddServerResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AddServerResponse.ProtoReflect.Descriptor instead.
 func (*AddServerResponse) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{55}
+	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{56}
 }
 
 type RemoveServersRequest struct {
@@ -3922,7 +3998,7 @@ type RemoveServersRequest struct {
 
 func (x *RemoveServersRequest) Reset() {
 	*x = RemoveServersRequest{}
-	mi := &file_evenkeel_v1_cluster_proto_msgTypes[56]
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3934,7 +4010,7 @@ func (x *RemoveServersRequest) String() string {
 func (*RemoveServersRequest) ProtoMessage() {}
 
 func (x *RemoveServersRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_cluster_proto_msgTypes[56]
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3947,7 +4023,7 @@ func (x *RemoveServersRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveServersRequest.ProtoReflect.Descriptor instead.
 func (*RemoveServersRequest) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{56}
+	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *RemoveServersRequest) GetServerIds() []uint32 {
@@ -3972,7 +4048,7 @@ type RemoveServersResponse struct {
 
 func (x *RemoveServersResponse) Reset() {
 	*x = RemoveServersResponse{}
-	mi := &file_evenkeel_v1_cluster_proto_msgTypes[57]
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3984,7 +4060,7 @@ func (x *RemoveServersResponse) String() string {
 func (*RemoveServersResponse) ProtoMessage() {}
 
 func (x *RemoveServersResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_cluster_proto_msgTypes[57]
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3997,7 +4073,106 @@ func (x *RemoveServersResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveServersResponse.ProtoReflect.Descriptor instead.
 func (*RemoveServersResponse) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{57}
+	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{58}
+}
+
+type SetServerAddressRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The server that has moved.
+	ServerId uint32 `protobuf:"varint,1,opt,name=server_id,json=serverId,proto3" json:"server_id,omitempty"`
+	// Its new host:port for clients.
+	Address string `protobuf:"bytes,2,opt,name=address,proto3" json:"address,omitempty"`
+	// Its new host:port for other servers.
+	PeerAddress   string `protobuf:"bytes,3,opt,name=peer_address,json=peerAddress,proto3" json:"peer_address,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *SetServerAddressRequest) Reset() {
+	*x = SetServerAddressRequest{}
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[59]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *SetServerAddressRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*SetServerAddressRequest) ProtoMessage() {}
+
+func (x *SetServerAddressRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[59]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use SetServerAddressRequest.ProtoReflect.Descriptor instead.
+func (*SetServerAddressRequest) Descriptor() ([]byte, []int) {
+	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{59}
+}
+
+func (x *SetServerAddressRequest) GetServerId() uint32 {
+	if x != nil {
+		return x.ServerId
+	}
+	return 0
+}
+
+func (x *SetServerAddressRequest) GetAddress() string {
+	if x != nil {
+		return x.Address
+	}
+	return ""
+}
+
+func (x *SetServerAddressRequest) GetPeerAddress() string {
+	if x != nil {
+		return x.PeerAddress
+	}
+	return ""
+}
+
+type SetServerAddressResponse struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *SetServerAddressResponse) Reset() {
+	*x = SetServerAddressResponse{}
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[60]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *SetServerAddressResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*SetServerAddressResponse) ProtoMessage() {}
+
+func (x *SetServerAddressResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[60]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use SetServerAddressResponse.ProtoReflect.Descriptor instead.
+func (*SetServerAddressResponse) Descriptor() ([]byte, []int) {
+	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{60}
 }
 
 type DrainZoneRequest struct {
@@ -4009,7 +4184,7 @@ type DrainZoneRequest struct {
 
 func (x *DrainZoneRequest) Reset() {
 	*x = DrainZoneRequest{}
-	mi := &file_evenkeel_v1_cluster_proto_msgTypes[58]
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4021,7 +4196,7 @@ func (x *DrainZoneRequest) String() string {
 func (*DrainZoneRequest) ProtoMessage() {}
 
 func (x *DrainZoneRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_cluster_proto_msgTypes[58]
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4034,7 +4209,7 @@ func (x *DrainZoneRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DrainZoneRequest.ProtoReflect.Descriptor instead.
 func (*DrainZoneRequest) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{58}
+	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *DrainZoneRequest) GetZone() string {
@@ -4052,7 +4227,7 @@ type DrainZoneResponse struct {
 
 func (x *DrainZoneResponse) Reset() {
 	*x = DrainZoneResponse{}
-	mi := &file_evenkeel_v1_cluster_proto_msgTypes[59]
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4064,7 +4239,7 @@ func (x *DrainZoneResponse) String() string {
 func (*DrainZoneResponse) ProtoMessage() {}
 
 func (x *DrainZoneResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_cluster_proto_msgTypes[59]
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4077,7 +4252,7 @@ func (x *DrainZoneResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DrainZoneResponse.ProtoReflect.Descriptor instead.
 func (*DrainZoneResponse) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{59}
+	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{62}
 }
 
 type RestoreZoneRequest struct {
@@ -4089,7 +4264,7 @@ type RestoreZoneRequest struct {
 
 func (x *RestoreZoneRequest) Reset() {
 	*x = RestoreZoneRequest{}
-	mi := &file_evenkeel_v1_cluster_proto_msgTypes[60]
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4101,7 +4276,7 @@ func (x *RestoreZoneRequest) String() string {
 func (*RestoreZoneRequest) ProtoMessage() {}
 
 func (x *RestoreZoneRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_cluster_proto_msgTypes[60]
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4114,7 +4289,7 @@ func (x *RestoreZoneRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RestoreZoneRequest.ProtoReflect.Descriptor instead.
 func (*RestoreZoneRequest) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{60}
+	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{63}
 }
 
 func (x *RestoreZoneRequest) GetZone() string {
@@ -4132,7 +4307,7 @@ type RestoreZoneResponse struct {
 
 func (x *RestoreZoneResponse) Reset() {
 	*x = RestoreZoneResponse{}
-	mi := &file_evenkeel_v1_cluster_proto_msgTypes[61]
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4144,7 +4319,7 @@ func (x *RestoreZoneResponse) String() string {
 func (*RestoreZoneResponse) ProtoMessage() {}
 
 func (x *RestoreZoneResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_cluster_proto_msgTypes[61]
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4157,7 +4332,7 @@ func (x *RestoreZoneResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RestoreZoneResponse.ProtoReflect.Descriptor instead.
 func (*RestoreZoneResponse) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{61}
+	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{64}
 }
 
 type ListOpenCrossingsRequest struct {
@@ -4175,7 +4350,7 @@ type ListOpenCrossingsRequest struct {
 
 func (x *ListOpenCrossingsRequest) Reset() {
 	*x = ListOpenCrossingsRequest{}
-	mi := &file_evenkeel_v1_cluster_proto_msgTypes[62]
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4187,7 +4362,7 @@ func (x *ListOpenCrossingsRequest) String() string {
 func (*ListOpenCrossingsRequest) ProtoMessage() {}
 
 func (x *ListOpenCrossingsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_cluster_proto_msgTypes[62]
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4200,7 +4375,7 @@ func (x *ListOpenCrossingsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListOpenCrossingsRequest.ProtoReflect.Descriptor instead.
 func (*ListOpenCrossingsRequest) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{62}
+	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{65}
 }
 
 func (x *ListOpenCrossingsRequest) GetUnitId() uint32 {
@@ -4235,7 +4410,7 @@ type ListOpenCrossingsResponse struct {
 
 func (x *ListOpenCrossingsResponse) Reset() {
 	*x = ListOpenCrossingsResponse{}
-	mi := &file_evenkeel_v1_cluster_proto_msgTypes[63]
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[66]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4247,7 +4422,7 @@ func (x *ListOpenCrossingsResponse) String() string {
 func (*ListOpenCrossingsResponse) ProtoMessage() {}
 
 func (x *ListOpenCrossingsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_cluster_proto_msgTypes[63]
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[66]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4260,7 +4435,7 @@ func (x *ListOpenCrossingsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListOpenCrossingsResponse.ProtoReflect.Descriptor instead.
 func (*ListOpenCrossingsResponse) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{63}
+	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{66}
 }
 
 func (x *ListOpenCrossingsResponse) GetCrossings() []*OpenCrossing {
@@ -4301,7 +4476,7 @@ type OpenCrossing struct {
 
 func (x *OpenCrossing) Reset() {
 	*x = OpenCrossing{}
-	mi := &file_evenkeel_v1_cluster_proto_msgTypes[64]
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4313,7 +4488,7 @@ func (x *OpenCrossing) String() string {
 func (*OpenCrossing) ProtoMessage() {}
 
 func (x *OpenCrossing) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_cluster_proto_msgTypes[64]
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4326,7 +4501,7 @@ func (x *OpenCrossing) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OpenCrossing.ProtoReflect.Descriptor instead.
 func (*OpenCrossing) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{64}
+	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{67}
 }
 
 func (x *OpenCrossing) GetId() []byte {
@@ -4417,7 +4592,7 @@ type GetTrialBalanceRequest struct {
 
 func (x *GetTrialBalanceRequest) Reset() {
 	*x = GetTrialBalanceRequest{}
-	mi := &file_evenkeel_v1_cluster_proto_msgTypes[65]
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4429,7 +4604,7 @@ func (x *GetTrialBalanceRequest) String() string {
 func (*GetTrialBalanceRequest) ProtoMessage() {}
 
 func (x *GetTrialBalanceRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_cluster_proto_msgTypes[65]
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4442,7 +4617,7 @@ func (x *GetTrialBalanceRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetTrialBalanceRequest.ProtoReflect.Descriptor instead.
 func (*GetTrialBalanceRequest) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{65}
+	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{68}
 }
 
 func (x *GetTrialBalanceRequest) GetEpoch() uint32 {
@@ -4490,7 +4665,7 @@ type GetTrialBalanceResponse struct {
 
 func (x *GetTrialBalanceResponse) Reset() {
 	*x = GetTrialBalanceResponse{}
-	mi := &file_evenkeel_v1_cluster_proto_msgTypes[66]
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[69]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4502,7 +4677,7 @@ func (x *GetTrialBalanceResponse) String() string {
 func (*GetTrialBalanceResponse) ProtoMessage() {}
 
 func (x *GetTrialBalanceResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_cluster_proto_msgTypes[66]
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[69]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4515,7 +4690,7 @@ func (x *GetTrialBalanceResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetTrialBalanceResponse.ProtoReflect.Descriptor instead.
 func (*GetTrialBalanceResponse) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{66}
+	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{69}
 }
 
 func (x *GetTrialBalanceResponse) GetEpoch() uint32 {
@@ -4565,7 +4740,7 @@ type UnitCut struct {
 
 func (x *UnitCut) Reset() {
 	*x = UnitCut{}
-	mi := &file_evenkeel_v1_cluster_proto_msgTypes[67]
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[70]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4577,7 +4752,7 @@ func (x *UnitCut) String() string {
 func (*UnitCut) ProtoMessage() {}
 
 func (x *UnitCut) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_cluster_proto_msgTypes[67]
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[70]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4590,7 +4765,7 @@ func (x *UnitCut) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UnitCut.ProtoReflect.Descriptor instead.
 func (*UnitCut) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{67}
+	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{70}
 }
 
 func (x *UnitCut) GetUnit() uint32 {
@@ -4626,7 +4801,7 @@ type LedgerBalance struct {
 
 func (x *LedgerBalance) Reset() {
 	*x = LedgerBalance{}
-	mi := &file_evenkeel_v1_cluster_proto_msgTypes[68]
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[71]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4638,7 +4813,7 @@ func (x *LedgerBalance) String() string {
 func (*LedgerBalance) ProtoMessage() {}
 
 func (x *LedgerBalance) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_cluster_proto_msgTypes[68]
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[71]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4651,7 +4826,7 @@ func (x *LedgerBalance) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LedgerBalance.ProtoReflect.Descriptor instead.
 func (*LedgerBalance) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{68}
+	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{71}
 }
 
 func (x *LedgerBalance) GetLedger() uint32 {
@@ -4700,7 +4875,7 @@ type CodeBalance struct {
 
 func (x *CodeBalance) Reset() {
 	*x = CodeBalance{}
-	mi := &file_evenkeel_v1_cluster_proto_msgTypes[69]
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[72]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4712,7 +4887,7 @@ func (x *CodeBalance) String() string {
 func (*CodeBalance) ProtoMessage() {}
 
 func (x *CodeBalance) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_cluster_proto_msgTypes[69]
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[72]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4725,7 +4900,7 @@ func (x *CodeBalance) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CodeBalance.ProtoReflect.Descriptor instead.
 func (*CodeBalance) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{69}
+	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{72}
 }
 
 func (x *CodeBalance) GetCode() uint32 {
@@ -4788,7 +4963,7 @@ type ClearingPair struct {
 
 func (x *ClearingPair) Reset() {
 	*x = ClearingPair{}
-	mi := &file_evenkeel_v1_cluster_proto_msgTypes[70]
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[73]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4800,7 +4975,7 @@ func (x *ClearingPair) String() string {
 func (*ClearingPair) ProtoMessage() {}
 
 func (x *ClearingPair) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_cluster_proto_msgTypes[70]
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[73]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4813,7 +4988,7 @@ func (x *ClearingPair) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClearingPair.ProtoReflect.Descriptor instead.
 func (*ClearingPair) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{70}
+	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{73}
 }
 
 func (x *ClearingPair) GetFromUnitId() uint32 {
@@ -4936,7 +5111,7 @@ type Unit struct {
 
 func (x *Unit) Reset() {
 	*x = Unit{}
-	mi := &file_evenkeel_v1_cluster_proto_msgTypes[71]
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[74]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4948,7 +5123,7 @@ func (x *Unit) String() string {
 func (*Unit) ProtoMessage() {}
 
 func (x *Unit) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_cluster_proto_msgTypes[71]
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[74]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4961,7 +5136,7 @@ func (x *Unit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Unit.ProtoReflect.Descriptor instead.
 func (*Unit) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{71}
+	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{74}
 }
 
 func (x *Unit) GetId() uint32 {
@@ -5174,7 +5349,7 @@ type SnapshotProgress struct {
 
 func (x *SnapshotProgress) Reset() {
 	*x = SnapshotProgress{}
-	mi := &file_evenkeel_v1_cluster_proto_msgTypes[72]
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[75]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5186,7 +5361,7 @@ func (x *SnapshotProgress) String() string {
 func (*SnapshotProgress) ProtoMessage() {}
 
 func (x *SnapshotProgress) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_cluster_proto_msgTypes[72]
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[75]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5199,7 +5374,7 @@ func (x *SnapshotProgress) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotProgress.ProtoReflect.Descriptor instead.
 func (*SnapshotProgress) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{72}
+	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{75}
 }
 
 func (x *SnapshotProgress) GetFromServerId() uint32 {
@@ -5234,7 +5409,7 @@ type SlotRange struct {
 
 func (x *SlotRange) Reset() {
 	*x = SlotRange{}
-	mi := &file_evenkeel_v1_cluster_proto_msgTypes[73]
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[76]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5246,7 +5421,7 @@ func (x *SlotRange) String() string {
 func (*SlotRange) ProtoMessage() {}
 
 func (x *SlotRange) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_cluster_proto_msgTypes[73]
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[76]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5259,7 +5434,7 @@ func (x *SlotRange) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SlotRange.ProtoReflect.Descriptor instead.
 func (*SlotRange) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{73}
+	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{76}
 }
 
 func (x *SlotRange) GetFirst() uint32 {
@@ -5349,7 +5524,7 @@ const file_evenkeel_v1_cluster_proto_rawDesc = "" +
 	"roundTrips\"8\n" +
 	"\tRoundTrip\x12\x1b\n" +
 	"\tserver_id\x18\x01 \x01(\rR\bserverId\x12\x0e\n" +
-	"\x02ms\x18\x02 \x01(\x01R\x02ms\"\x94\x02\n" +
+	"\x02ms\x18\x02 \x01(\x01R\x02ms\"\xba\x02\n" +
 	"\rArchiveStatus\x12!\n" +
 	"\fminimum_days\x18\x01 \x01(\x01R\vminimumDays\x12\x14\n" +
 	"\x05epoch\x18\x02 \x01(\rR\x05epoch\x12\x17\n" +
@@ -5358,7 +5533,8 @@ const file_evenkeel_v1_cluster_proto_rawDesc = "" +
 	"\x11deleting_unit_ids\x18\x05 \x03(\rR\x0fdeletingUnitIds\x12\x1a\n" +
 	"\bproblems\x18\x06 \x03(\tR\bproblems\x12\x1b\n" +
 	"\tbase_hash\x18\a \x01(\tR\bbaseHash\x12\"\n" +
-	"\rhas_audit_log\x18\b \x01(\bR\vhasAuditLog\"\xeb\x03\n" +
+	"\rhas_audit_log\x18\b \x01(\bR\vhasAuditLog\x12$\n" +
+	"\x0elast_backup_ms\x18\t \x01(\x04R\flastBackupMs\"\xeb\x03\n" +
 	"\bForecast\x12\x1f\n" +
 	"\vmeasured_ms\x18\x01 \x01(\x01R\n" +
 	"measuredMs\x12\x1b\n" +
@@ -5487,13 +5663,17 @@ const file_evenkeel_v1_cluster_proto_rawDesc = "" +
 	"\x11security_settings\x18\x04 \x03(\v2\x1c.evenkeel.v1.SecuritySettingR\x10securitySettings\"=\n" +
 	"\x0fSecuritySetting\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x16\n" +
-	"\x06digest\x18\x02 \x01(\rR\x06digest\"\xbe\x01\n" +
+	"\x06digest\x18\x02 \x01(\rR\x06digest\"\x86\x02\n" +
 	"\x03Tls\x12\x1c\n" +
 	"\tplaintext\x18\x01 \x01(\tR\tplaintext\x12#\n" +
 	"\rserial_number\x18\x02 \x01(\tR\fserialNumber\x12\"\n" +
 	"\rexpires_at_ms\x18\x03 \x01(\x03R\vexpiresAtMs\x12#\n" +
 	"\rfiles_problem\x18\x04 \x01(\tR\ffilesProblem\x12+\n" +
-	"\x05chain\x18\x05 \x03(\v2\x15.evenkeel.v1.ValidityR\x05chain\">\n" +
+	"\x05chain\x18\x05 \x03(\v2\x15.evenkeel.v1.ValidityR\x05chain\x12F\n" +
+	"\x10expiring_clients\x18\x06 \x03(\v2\x1b.evenkeel.v1.ExpiringClientR\x0fexpiringClients\"?\n" +
+	"\x0eExpiringClient\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\x12\x19\n" +
+	"\buntil_ms\x18\x02 \x01(\x01R\auntilMs\">\n" +
 	"\bValidity\x12\x17\n" +
 	"\afrom_ms\x18\x01 \x01(\x01R\x06fromMs\x12\x19\n" +
 	"\buntil_ms\x18\x02 \x01(\x01R\auntilMs\"#\n" +
@@ -5554,7 +5734,12 @@ const file_evenkeel_v1_cluster_proto_rawDesc = "" +
 	"server_ids\x18\x01 \x03(\rR\tserverIds\x12\x1f\n" +
 	"\vaccept_risk\x18\x02 \x01(\bR\n" +
 	"acceptRisk\"\x17\n" +
-	"\x15RemoveServersResponse\"&\n" +
+	"\x15RemoveServersResponse\"s\n" +
+	"\x17SetServerAddressRequest\x12\x1b\n" +
+	"\tserver_id\x18\x01 \x01(\rR\bserverId\x12\x18\n" +
+	"\aaddress\x18\x02 \x01(\tR\aaddress\x12!\n" +
+	"\fpeer_address\x18\x03 \x01(\tR\vpeerAddress\"\x1a\n" +
+	"\x18SetServerAddressResponse\"&\n" +
 	"\x10DrainZoneRequest\x12\x12\n" +
 	"\x04zone\x18\x01 \x01(\tR\x04zone\"\x13\n" +
 	"\x11DrainZoneResponse\"(\n" +
@@ -5679,13 +5864,14 @@ const file_evenkeel_v1_cluster_proto_rawDesc = "" +
 	"\rROLE_FOLLOWER\x10\x02\x12\x12\n" +
 	"\x0eROLE_CANDIDATE\x10\x03\x12\x0f\n" +
 	"\vROLE_LEADER\x10\x04\x12\x10\n" +
-	"\fROLE_LEARNER\x10\x052\x9c\r\n" +
+	"\fROLE_LEARNER\x10\x052\xfd\r\n" +
 	"\aCluster\x12P\n" +
 	"\vGetTopology\x12\x1f.evenkeel.v1.GetTopologyRequest\x1a .evenkeel.v1.GetTopologyResponse\x12S\n" +
 	"\fCreateLedger\x12 .evenkeel.v1.CreateLedgerRequest\x1a!.evenkeel.v1.CreateLedgerResponse\x12P\n" +
 	"\vListLedgers\x12\x1f.evenkeel.v1.ListLedgersRequest\x1a .evenkeel.v1.ListLedgersResponse\x12J\n" +
 	"\tAddServer\x12\x1d.evenkeel.v1.AddServerRequest\x1a\x1e.evenkeel.v1.AddServerResponse\x12V\n" +
-	"\rRemoveServers\x12!.evenkeel.v1.RemoveServersRequest\x1a\".evenkeel.v1.RemoveServersResponse\x12J\n" +
+	"\rRemoveServers\x12!.evenkeel.v1.RemoveServersRequest\x1a\".evenkeel.v1.RemoveServersResponse\x12_\n" +
+	"\x10SetServerAddress\x12$.evenkeel.v1.SetServerAddressRequest\x1a%.evenkeel.v1.SetServerAddressResponse\x12J\n" +
 	"\tDrainZone\x12\x1d.evenkeel.v1.DrainZoneRequest\x1a\x1e.evenkeel.v1.DrainZoneResponse\x12P\n" +
 	"\vRestoreZone\x12\x1f.evenkeel.v1.RestoreZoneRequest\x1a .evenkeel.v1.RestoreZoneResponse\x12D\n" +
 	"\aAddZone\x12\x1b.evenkeel.v1.AddZoneRequest\x1a\x1c.evenkeel.v1.AddZoneResponse\x12D\n" +
@@ -5720,7 +5906,7 @@ func file_evenkeel_v1_cluster_proto_rawDescGZIP() []byte {
 }
 
 var file_evenkeel_v1_cluster_proto_enumTypes = make([]protoimpl.EnumInfo, 3)
-var file_evenkeel_v1_cluster_proto_msgTypes = make([]protoimpl.MessageInfo, 74)
+var file_evenkeel_v1_cluster_proto_msgTypes = make([]protoimpl.MessageInfo, 77)
 var file_evenkeel_v1_cluster_proto_goTypes = []any{
 	(Survives)(0),                     // 0: evenkeel.v1.Survives
 	(CrossingStep)(0),                 // 1: evenkeel.v1.CrossingStep
@@ -5767,48 +5953,51 @@ var file_evenkeel_v1_cluster_proto_goTypes = []any{
 	(*AccessStatus)(nil),              // 42: evenkeel.v1.AccessStatus
 	(*SecuritySetting)(nil),           // 43: evenkeel.v1.SecuritySetting
 	(*Tls)(nil),                       // 44: evenkeel.v1.Tls
-	(*Validity)(nil),                  // 45: evenkeel.v1.Validity
-	(*Program)(nil),                   // 46: evenkeel.v1.Program
-	(*AuditTrouble)(nil),              // 47: evenkeel.v1.AuditTrouble
-	(*RefusedPeer)(nil),               // 48: evenkeel.v1.RefusedPeer
-	(*Recovery)(nil),                  // 49: evenkeel.v1.Recovery
-	(*Zone)(nil),                      // 50: evenkeel.v1.Zone
-	(*Server)(nil),                    // 51: evenkeel.v1.Server
-	(*LedgerInfo)(nil),                // 52: evenkeel.v1.LedgerInfo
-	(*CreateLedgerRequest)(nil),       // 53: evenkeel.v1.CreateLedgerRequest
-	(*CreateLedgerResponse)(nil),      // 54: evenkeel.v1.CreateLedgerResponse
-	(*ListLedgersRequest)(nil),        // 55: evenkeel.v1.ListLedgersRequest
-	(*ListLedgersResponse)(nil),       // 56: evenkeel.v1.ListLedgersResponse
-	(*AddServerRequest)(nil),          // 57: evenkeel.v1.AddServerRequest
-	(*AddServerResponse)(nil),         // 58: evenkeel.v1.AddServerResponse
-	(*RemoveServersRequest)(nil),      // 59: evenkeel.v1.RemoveServersRequest
-	(*RemoveServersResponse)(nil),     // 60: evenkeel.v1.RemoveServersResponse
-	(*DrainZoneRequest)(nil),          // 61: evenkeel.v1.DrainZoneRequest
-	(*DrainZoneResponse)(nil),         // 62: evenkeel.v1.DrainZoneResponse
-	(*RestoreZoneRequest)(nil),        // 63: evenkeel.v1.RestoreZoneRequest
-	(*RestoreZoneResponse)(nil),       // 64: evenkeel.v1.RestoreZoneResponse
-	(*ListOpenCrossingsRequest)(nil),  // 65: evenkeel.v1.ListOpenCrossingsRequest
-	(*ListOpenCrossingsResponse)(nil), // 66: evenkeel.v1.ListOpenCrossingsResponse
-	(*OpenCrossing)(nil),              // 67: evenkeel.v1.OpenCrossing
-	(*GetTrialBalanceRequest)(nil),    // 68: evenkeel.v1.GetTrialBalanceRequest
-	(*GetTrialBalanceResponse)(nil),   // 69: evenkeel.v1.GetTrialBalanceResponse
-	(*UnitCut)(nil),                   // 70: evenkeel.v1.UnitCut
-	(*LedgerBalance)(nil),             // 71: evenkeel.v1.LedgerBalance
-	(*CodeBalance)(nil),               // 72: evenkeel.v1.CodeBalance
-	(*ClearingPair)(nil),              // 73: evenkeel.v1.ClearingPair
-	(*Unit)(nil),                      // 74: evenkeel.v1.Unit
-	(*SnapshotProgress)(nil),          // 75: evenkeel.v1.SnapshotProgress
-	(*SlotRange)(nil),                 // 76: evenkeel.v1.SlotRange
+	(*ExpiringClient)(nil),            // 45: evenkeel.v1.ExpiringClient
+	(*Validity)(nil),                  // 46: evenkeel.v1.Validity
+	(*Program)(nil),                   // 47: evenkeel.v1.Program
+	(*AuditTrouble)(nil),              // 48: evenkeel.v1.AuditTrouble
+	(*RefusedPeer)(nil),               // 49: evenkeel.v1.RefusedPeer
+	(*Recovery)(nil),                  // 50: evenkeel.v1.Recovery
+	(*Zone)(nil),                      // 51: evenkeel.v1.Zone
+	(*Server)(nil),                    // 52: evenkeel.v1.Server
+	(*LedgerInfo)(nil),                // 53: evenkeel.v1.LedgerInfo
+	(*CreateLedgerRequest)(nil),       // 54: evenkeel.v1.CreateLedgerRequest
+	(*CreateLedgerResponse)(nil),      // 55: evenkeel.v1.CreateLedgerResponse
+	(*ListLedgersRequest)(nil),        // 56: evenkeel.v1.ListLedgersRequest
+	(*ListLedgersResponse)(nil),       // 57: evenkeel.v1.ListLedgersResponse
+	(*AddServerRequest)(nil),          // 58: evenkeel.v1.AddServerRequest
+	(*AddServerResponse)(nil),         // 59: evenkeel.v1.AddServerResponse
+	(*RemoveServersRequest)(nil),      // 60: evenkeel.v1.RemoveServersRequest
+	(*RemoveServersResponse)(nil),     // 61: evenkeel.v1.RemoveServersResponse
+	(*SetServerAddressRequest)(nil),   // 62: evenkeel.v1.SetServerAddressRequest
+	(*SetServerAddressResponse)(nil),  // 63: evenkeel.v1.SetServerAddressResponse
+	(*DrainZoneRequest)(nil),          // 64: evenkeel.v1.DrainZoneRequest
+	(*DrainZoneResponse)(nil),         // 65: evenkeel.v1.DrainZoneResponse
+	(*RestoreZoneRequest)(nil),        // 66: evenkeel.v1.RestoreZoneRequest
+	(*RestoreZoneResponse)(nil),       // 67: evenkeel.v1.RestoreZoneResponse
+	(*ListOpenCrossingsRequest)(nil),  // 68: evenkeel.v1.ListOpenCrossingsRequest
+	(*ListOpenCrossingsResponse)(nil), // 69: evenkeel.v1.ListOpenCrossingsResponse
+	(*OpenCrossing)(nil),              // 70: evenkeel.v1.OpenCrossing
+	(*GetTrialBalanceRequest)(nil),    // 71: evenkeel.v1.GetTrialBalanceRequest
+	(*GetTrialBalanceResponse)(nil),   // 72: evenkeel.v1.GetTrialBalanceResponse
+	(*UnitCut)(nil),                   // 73: evenkeel.v1.UnitCut
+	(*LedgerBalance)(nil),             // 74: evenkeel.v1.LedgerBalance
+	(*CodeBalance)(nil),               // 75: evenkeel.v1.CodeBalance
+	(*ClearingPair)(nil),              // 76: evenkeel.v1.ClearingPair
+	(*Unit)(nil),                      // 77: evenkeel.v1.Unit
+	(*SnapshotProgress)(nil),          // 78: evenkeel.v1.SnapshotProgress
+	(*SlotRange)(nil),                 // 79: evenkeel.v1.SlotRange
 }
 var file_evenkeel_v1_cluster_proto_depIdxs = []int32{
-	50, // 0: evenkeel.v1.GetTopologyResponse.zones:type_name -> evenkeel.v1.Zone
-	51, // 1: evenkeel.v1.GetTopologyResponse.servers:type_name -> evenkeel.v1.Server
-	52, // 2: evenkeel.v1.GetTopologyResponse.ledgers:type_name -> evenkeel.v1.LedgerInfo
-	74, // 3: evenkeel.v1.GetTopologyResponse.units:type_name -> evenkeel.v1.Unit
-	48, // 4: evenkeel.v1.GetTopologyResponse.refused_peers:type_name -> evenkeel.v1.RefusedPeer
-	49, // 5: evenkeel.v1.GetTopologyResponse.recoveries:type_name -> evenkeel.v1.Recovery
-	47, // 6: evenkeel.v1.GetTopologyResponse.audit_troubles:type_name -> evenkeel.v1.AuditTrouble
-	46, // 7: evenkeel.v1.GetTopologyResponse.program:type_name -> evenkeel.v1.Program
+	51, // 0: evenkeel.v1.GetTopologyResponse.zones:type_name -> evenkeel.v1.Zone
+	52, // 1: evenkeel.v1.GetTopologyResponse.servers:type_name -> evenkeel.v1.Server
+	53, // 2: evenkeel.v1.GetTopologyResponse.ledgers:type_name -> evenkeel.v1.LedgerInfo
+	77, // 3: evenkeel.v1.GetTopologyResponse.units:type_name -> evenkeel.v1.Unit
+	49, // 4: evenkeel.v1.GetTopologyResponse.refused_peers:type_name -> evenkeel.v1.RefusedPeer
+	50, // 5: evenkeel.v1.GetTopologyResponse.recoveries:type_name -> evenkeel.v1.Recovery
+	48, // 6: evenkeel.v1.GetTopologyResponse.audit_troubles:type_name -> evenkeel.v1.AuditTrouble
+	47, // 7: evenkeel.v1.GetTopologyResponse.program:type_name -> evenkeel.v1.Program
 	44, // 8: evenkeel.v1.GetTopologyResponse.tls:type_name -> evenkeel.v1.Tls
 	42, // 9: evenkeel.v1.GetTopologyResponse.access:type_name -> evenkeel.v1.AccessStatus
 	0,  // 10: evenkeel.v1.GetTopologyResponse.survives:type_name -> evenkeel.v1.Survives
@@ -5828,69 +6017,72 @@ var file_evenkeel_v1_cluster_proto_depIdxs = []int32{
 	0,  // 24: evenkeel.v1.SurviveRequest.survives:type_name -> evenkeel.v1.Survives
 	41, // 25: evenkeel.v1.LayoutPlan.moves:type_name -> evenkeel.v1.UnitMove
 	43, // 26: evenkeel.v1.AccessStatus.security_settings:type_name -> evenkeel.v1.SecuritySetting
-	45, // 27: evenkeel.v1.Tls.chain:type_name -> evenkeel.v1.Validity
-	52, // 28: evenkeel.v1.CreateLedgerResponse.ledger:type_name -> evenkeel.v1.LedgerInfo
-	52, // 29: evenkeel.v1.ListLedgersResponse.ledgers:type_name -> evenkeel.v1.LedgerInfo
-	51, // 30: evenkeel.v1.AddServerRequest.server:type_name -> evenkeel.v1.Server
-	67, // 31: evenkeel.v1.ListOpenCrossingsResponse.crossings:type_name -> evenkeel.v1.OpenCrossing
-	1,  // 32: evenkeel.v1.OpenCrossing.step:type_name -> evenkeel.v1.CrossingStep
-	71, // 33: evenkeel.v1.GetTrialBalanceResponse.ledgers:type_name -> evenkeel.v1.LedgerBalance
-	70, // 34: evenkeel.v1.GetTrialBalanceResponse.cuts:type_name -> evenkeel.v1.UnitCut
-	72, // 35: evenkeel.v1.LedgerBalance.codes:type_name -> evenkeel.v1.CodeBalance
-	73, // 36: evenkeel.v1.LedgerBalance.pairs:type_name -> evenkeel.v1.ClearingPair
-	72, // 37: evenkeel.v1.LedgerBalance.settled:type_name -> evenkeel.v1.CodeBalance
-	76, // 38: evenkeel.v1.Unit.slots:type_name -> evenkeel.v1.SlotRange
-	2,  // 39: evenkeel.v1.Unit.role:type_name -> evenkeel.v1.Role
-	18, // 40: evenkeel.v1.Unit.placement:type_name -> evenkeel.v1.Placement
-	0,  // 41: evenkeel.v1.Unit.survives:type_name -> evenkeel.v1.Survives
-	75, // 42: evenkeel.v1.Unit.snapshot:type_name -> evenkeel.v1.SnapshotProgress
-	7,  // 43: evenkeel.v1.Cluster.GetTopology:input_type -> evenkeel.v1.GetTopologyRequest
-	53, // 44: evenkeel.v1.Cluster.CreateLedger:input_type -> evenkeel.v1.CreateLedgerRequest
-	55, // 45: evenkeel.v1.Cluster.ListLedgers:input_type -> evenkeel.v1.ListLedgersRequest
-	57, // 46: evenkeel.v1.Cluster.AddServer:input_type -> evenkeel.v1.AddServerRequest
-	59, // 47: evenkeel.v1.Cluster.RemoveServers:input_type -> evenkeel.v1.RemoveServersRequest
-	61, // 48: evenkeel.v1.Cluster.DrainZone:input_type -> evenkeel.v1.DrainZoneRequest
-	63, // 49: evenkeel.v1.Cluster.RestoreZone:input_type -> evenkeel.v1.RestoreZoneRequest
-	19, // 50: evenkeel.v1.Cluster.AddZone:input_type -> evenkeel.v1.AddZoneRequest
-	21, // 51: evenkeel.v1.Cluster.SetZone:input_type -> evenkeel.v1.SetZoneRequest
-	23, // 52: evenkeel.v1.Cluster.RemoveZone:input_type -> evenkeel.v1.RemoveZoneRequest
-	25, // 53: evenkeel.v1.Cluster.MoveUnit:input_type -> evenkeel.v1.MoveUnitRequest
-	27, // 54: evenkeel.v1.Cluster.PlaceUnit:input_type -> evenkeel.v1.PlaceUnitRequest
-	29, // 55: evenkeel.v1.Cluster.BalanceUnits:input_type -> evenkeel.v1.BalanceUnitsRequest
-	31, // 56: evenkeel.v1.Cluster.SetKeepers:input_type -> evenkeel.v1.SetKeepersRequest
-	33, // 57: evenkeel.v1.Cluster.Survive:input_type -> evenkeel.v1.SurviveRequest
-	37, // 58: evenkeel.v1.Cluster.ProbeArbiter:input_type -> evenkeel.v1.ProbeArbiterRequest
-	35, // 59: evenkeel.v1.Cluster.RelayEvents:input_type -> evenkeel.v1.RelayEventsRequest
-	65, // 60: evenkeel.v1.Cluster.ListOpenCrossings:input_type -> evenkeel.v1.ListOpenCrossingsRequest
-	68, // 61: evenkeel.v1.Cluster.GetTrialBalance:input_type -> evenkeel.v1.GetTrialBalanceRequest
-	3,  // 62: evenkeel.v1.Cluster.Archive:input_type -> evenkeel.v1.ArchiveRequest
-	5,  // 63: evenkeel.v1.Cluster.ReportFeed:input_type -> evenkeel.v1.ReportFeedRequest
-	8,  // 64: evenkeel.v1.Cluster.GetTopology:output_type -> evenkeel.v1.GetTopologyResponse
-	54, // 65: evenkeel.v1.Cluster.CreateLedger:output_type -> evenkeel.v1.CreateLedgerResponse
-	56, // 66: evenkeel.v1.Cluster.ListLedgers:output_type -> evenkeel.v1.ListLedgersResponse
-	58, // 67: evenkeel.v1.Cluster.AddServer:output_type -> evenkeel.v1.AddServerResponse
-	60, // 68: evenkeel.v1.Cluster.RemoveServers:output_type -> evenkeel.v1.RemoveServersResponse
-	62, // 69: evenkeel.v1.Cluster.DrainZone:output_type -> evenkeel.v1.DrainZoneResponse
-	64, // 70: evenkeel.v1.Cluster.RestoreZone:output_type -> evenkeel.v1.RestoreZoneResponse
-	20, // 71: evenkeel.v1.Cluster.AddZone:output_type -> evenkeel.v1.AddZoneResponse
-	22, // 72: evenkeel.v1.Cluster.SetZone:output_type -> evenkeel.v1.SetZoneResponse
-	24, // 73: evenkeel.v1.Cluster.RemoveZone:output_type -> evenkeel.v1.RemoveZoneResponse
-	26, // 74: evenkeel.v1.Cluster.MoveUnit:output_type -> evenkeel.v1.MoveUnitResponse
-	28, // 75: evenkeel.v1.Cluster.PlaceUnit:output_type -> evenkeel.v1.PlaceUnitResponse
-	30, // 76: evenkeel.v1.Cluster.BalanceUnits:output_type -> evenkeel.v1.BalanceUnitsResponse
-	32, // 77: evenkeel.v1.Cluster.SetKeepers:output_type -> evenkeel.v1.SetKeepersResponse
-	34, // 78: evenkeel.v1.Cluster.Survive:output_type -> evenkeel.v1.SurviveResponse
-	38, // 79: evenkeel.v1.Cluster.ProbeArbiter:output_type -> evenkeel.v1.ProbeArbiterResponse
-	36, // 80: evenkeel.v1.Cluster.RelayEvents:output_type -> evenkeel.v1.RelayEventsResponse
-	66, // 81: evenkeel.v1.Cluster.ListOpenCrossings:output_type -> evenkeel.v1.ListOpenCrossingsResponse
-	69, // 82: evenkeel.v1.Cluster.GetTrialBalance:output_type -> evenkeel.v1.GetTrialBalanceResponse
-	4,  // 83: evenkeel.v1.Cluster.Archive:output_type -> evenkeel.v1.ArchiveResponse
-	6,  // 84: evenkeel.v1.Cluster.ReportFeed:output_type -> evenkeel.v1.ReportFeedResponse
-	64, // [64:85] is the sub-list for method output_type
-	43, // [43:64] is the sub-list for method input_type
-	43, // [43:43] is the sub-list for extension type_name
-	43, // [43:43] is the sub-list for extension extendee
-	0,  // [0:43] is the sub-list for field type_name
+	46, // 27: evenkeel.v1.Tls.chain:type_name -> evenkeel.v1.Validity
+	45, // 28: evenkeel.v1.Tls.expiring_clients:type_name -> evenkeel.v1.ExpiringClient
+	53, // 29: evenkeel.v1.CreateLedgerResponse.ledger:type_name -> evenkeel.v1.LedgerInfo
+	53, // 30: evenkeel.v1.ListLedgersResponse.ledgers:type_name -> evenkeel.v1.LedgerInfo
+	52, // 31: evenkeel.v1.AddServerRequest.server:type_name -> evenkeel.v1.Server
+	70, // 32: evenkeel.v1.ListOpenCrossingsResponse.crossings:type_name -> evenkeel.v1.OpenCrossing
+	1,  // 33: evenkeel.v1.OpenCrossing.step:type_name -> evenkeel.v1.CrossingStep
+	74, // 34: evenkeel.v1.GetTrialBalanceResponse.ledgers:type_name -> evenkeel.v1.LedgerBalance
+	73, // 35: evenkeel.v1.GetTrialBalanceResponse.cuts:type_name -> evenkeel.v1.UnitCut
+	75, // 36: evenkeel.v1.LedgerBalance.codes:type_name -> evenkeel.v1.CodeBalance
+	76, // 37: evenkeel.v1.LedgerBalance.pairs:type_name -> evenkeel.v1.ClearingPair
+	75, // 38: evenkeel.v1.LedgerBalance.settled:type_name -> evenkeel.v1.CodeBalance
+	79, // 39: evenkeel.v1.Unit.slots:type_name -> evenkeel.v1.SlotRange
+	2,  // 40: evenkeel.v1.Unit.role:type_name -> evenkeel.v1.Role
+	18, // 41: evenkeel.v1.Unit.placement:type_name -> evenkeel.v1.Placement
+	0,  // 42: evenkeel.v1.Unit.survives:type_name -> evenkeel.v1.Survives
+	78, // 43: evenkeel.v1.Unit.snapshot:type_name -> evenkeel.v1.SnapshotProgress
+	7,  // 44: evenkeel.v1.Cluster.GetTopology:input_type -> evenkeel.v1.GetTopologyRequest
+	54, // 45: evenkeel.v1.Cluster.CreateLedger:input_type -> evenkeel.v1.CreateLedgerRequest
+	56, // 46: evenkeel.v1.Cluster.ListLedgers:input_type -> evenkeel.v1.ListLedgersRequest
+	58, // 47: evenkeel.v1.Cluster.AddServer:input_type -> evenkeel.v1.AddServerRequest
+	60, // 48: evenkeel.v1.Cluster.RemoveServers:input_type -> evenkeel.v1.RemoveServersRequest
+	62, // 49: evenkeel.v1.Cluster.SetServerAddress:input_type -> evenkeel.v1.SetServerAddressRequest
+	64, // 50: evenkeel.v1.Cluster.DrainZone:input_type -> evenkeel.v1.DrainZoneRequest
+	66, // 51: evenkeel.v1.Cluster.RestoreZone:input_type -> evenkeel.v1.RestoreZoneRequest
+	19, // 52: evenkeel.v1.Cluster.AddZone:input_type -> evenkeel.v1.AddZoneRequest
+	21, // 53: evenkeel.v1.Cluster.SetZone:input_type -> evenkeel.v1.SetZoneRequest
+	23, // 54: evenkeel.v1.Cluster.RemoveZone:input_type -> evenkeel.v1.RemoveZoneRequest
+	25, // 55: evenkeel.v1.Cluster.MoveUnit:input_type -> evenkeel.v1.MoveUnitRequest
+	27, // 56: evenkeel.v1.Cluster.PlaceUnit:input_type -> evenkeel.v1.PlaceUnitRequest
+	29, // 57: evenkeel.v1.Cluster.BalanceUnits:input_type -> evenkeel.v1.BalanceUnitsRequest
+	31, // 58: evenkeel.v1.Cluster.SetKeepers:input_type -> evenkeel.v1.SetKeepersRequest
+	33, // 59: evenkeel.v1.Cluster.Survive:input_type -> evenkeel.v1.SurviveRequest
+	37, // 60: evenkeel.v1.Cluster.ProbeArbiter:input_type -> evenkeel.v1.ProbeArbiterRequest
+	35, // 61: evenkeel.v1.Cluster.RelayEvents:input_type -> evenkeel.v1.RelayEventsRequest
+	68, // 62: evenkeel.v1.Cluster.ListOpenCrossings:input_type -> evenkeel.v1.ListOpenCrossingsRequest
+	71, // 63: evenkeel.v1.Cluster.GetTrialBalance:input_type -> evenkeel.v1.GetTrialBalanceRequest
+	3,  // 64: evenkeel.v1.Cluster.Archive:input_type -> evenkeel.v1.ArchiveRequest
+	5,  // 65: evenkeel.v1.Cluster.ReportFeed:input_type -> evenkeel.v1.ReportFeedRequest
+	8,  // 66: evenkeel.v1.Cluster.GetTopology:output_type -> evenkeel.v1.GetTopologyResponse
+	55, // 67: evenkeel.v1.Cluster.CreateLedger:output_type -> evenkeel.v1.CreateLedgerResponse
+	57, // 68: evenkeel.v1.Cluster.ListLedgers:output_type -> evenkeel.v1.ListLedgersResponse
+	59, // 69: evenkeel.v1.Cluster.AddServer:output_type -> evenkeel.v1.AddServerResponse
+	61, // 70: evenkeel.v1.Cluster.RemoveServers:output_type -> evenkeel.v1.RemoveServersResponse
+	63, // 71: evenkeel.v1.Cluster.SetServerAddress:output_type -> evenkeel.v1.SetServerAddressResponse
+	65, // 72: evenkeel.v1.Cluster.DrainZone:output_type -> evenkeel.v1.DrainZoneResponse
+	67, // 73: evenkeel.v1.Cluster.RestoreZone:output_type -> evenkeel.v1.RestoreZoneResponse
+	20, // 74: evenkeel.v1.Cluster.AddZone:output_type -> evenkeel.v1.AddZoneResponse
+	22, // 75: evenkeel.v1.Cluster.SetZone:output_type -> evenkeel.v1.SetZoneResponse
+	24, // 76: evenkeel.v1.Cluster.RemoveZone:output_type -> evenkeel.v1.RemoveZoneResponse
+	26, // 77: evenkeel.v1.Cluster.MoveUnit:output_type -> evenkeel.v1.MoveUnitResponse
+	28, // 78: evenkeel.v1.Cluster.PlaceUnit:output_type -> evenkeel.v1.PlaceUnitResponse
+	30, // 79: evenkeel.v1.Cluster.BalanceUnits:output_type -> evenkeel.v1.BalanceUnitsResponse
+	32, // 80: evenkeel.v1.Cluster.SetKeepers:output_type -> evenkeel.v1.SetKeepersResponse
+	34, // 81: evenkeel.v1.Cluster.Survive:output_type -> evenkeel.v1.SurviveResponse
+	38, // 82: evenkeel.v1.Cluster.ProbeArbiter:output_type -> evenkeel.v1.ProbeArbiterResponse
+	36, // 83: evenkeel.v1.Cluster.RelayEvents:output_type -> evenkeel.v1.RelayEventsResponse
+	69, // 84: evenkeel.v1.Cluster.ListOpenCrossings:output_type -> evenkeel.v1.ListOpenCrossingsResponse
+	72, // 85: evenkeel.v1.Cluster.GetTrialBalance:output_type -> evenkeel.v1.GetTrialBalanceResponse
+	4,  // 86: evenkeel.v1.Cluster.Archive:output_type -> evenkeel.v1.ArchiveResponse
+	6,  // 87: evenkeel.v1.Cluster.ReportFeed:output_type -> evenkeel.v1.ReportFeedResponse
+	66, // [66:88] is the sub-list for method output_type
+	44, // [44:66] is the sub-list for method input_type
+	44, // [44:44] is the sub-list for extension type_name
+	44, // [44:44] is the sub-list for extension extendee
+	0,  // [0:44] is the sub-list for field type_name
 }
 
 func init() { file_evenkeel_v1_cluster_proto_init() }
@@ -5908,7 +6100,7 @@ func file_evenkeel_v1_cluster_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_evenkeel_v1_cluster_proto_rawDesc), len(file_evenkeel_v1_cluster_proto_rawDesc)),
 			NumEnums:      3,
-			NumMessages:   74,
+			NumMessages:   77,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

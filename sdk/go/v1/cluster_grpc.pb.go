@@ -24,6 +24,7 @@ const (
 	Cluster_ListLedgers_FullMethodName       = "/evenkeel.v1.Cluster/ListLedgers"
 	Cluster_AddServer_FullMethodName         = "/evenkeel.v1.Cluster/AddServer"
 	Cluster_RemoveServers_FullMethodName     = "/evenkeel.v1.Cluster/RemoveServers"
+	Cluster_SetServerAddress_FullMethodName  = "/evenkeel.v1.Cluster/SetServerAddress"
 	Cluster_DrainZone_FullMethodName         = "/evenkeel.v1.Cluster/DrainZone"
 	Cluster_RestoreZone_FullMethodName       = "/evenkeel.v1.Cluster/RestoreZone"
 	Cluster_AddZone_FullMethodName           = "/evenkeel.v1.Cluster/AddZone"
@@ -78,6 +79,10 @@ type ClusterClient interface {
 	// `last_voter`, `quorum_at_risk` (too many at once, or too few of the others answer), `zone_loss_at_risk`
 	// (the cluster would stop surviving the loss of a zone; see `accept_risk`), or `change_in_flight`.
 	RemoveServers(ctx context.Context, in *RemoveServersRequest, opts ...grpc.CallOption) (*RemoveServersResponse, error)
+	// Records a server's new addresses, at which all other servers then reach it. It must already be running there,
+	// with its data and a certificate of the same name. Fails with NOT_FOUND (`member_unknown`), or with
+	// FAILED_PRECONDITION: `server_silent` (it does not answer there) or `release_too_old`.
+	SetServerAddress(ctx context.Context, in *SetServerAddressRequest, opts ...grpc.CallOption) (*SetServerAddressResponse, error)
 	// Moves all leaders out of a zone, one at a time and without failing requests, so that its servers can be
 	// stopped. Repeating the call has no effect. Fails with FAILED_PRECONDITION: `zone_unknown`, or
 	// `quorum_at_risk` if the other zones would have no majority.
@@ -199,6 +204,16 @@ func (c *clusterClient) RemoveServers(ctx context.Context, in *RemoveServersRequ
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(RemoveServersResponse)
 	err := c.cc.Invoke(ctx, Cluster_RemoveServers_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *clusterClient) SetServerAddress(ctx context.Context, in *SetServerAddressRequest, opts ...grpc.CallOption) (*SetServerAddressResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(SetServerAddressResponse)
+	err := c.cc.Invoke(ctx, Cluster_SetServerAddress_FullMethodName, in, out, cOpts...)
 	if err != nil {
 		return nil, err
 	}
@@ -401,6 +416,10 @@ type ClusterServer interface {
 	// `last_voter`, `quorum_at_risk` (too many at once, or too few of the others answer), `zone_loss_at_risk`
 	// (the cluster would stop surviving the loss of a zone; see `accept_risk`), or `change_in_flight`.
 	RemoveServers(context.Context, *RemoveServersRequest) (*RemoveServersResponse, error)
+	// Records a server's new addresses, at which all other servers then reach it. It must already be running there,
+	// with its data and a certificate of the same name. Fails with NOT_FOUND (`member_unknown`), or with
+	// FAILED_PRECONDITION: `server_silent` (it does not answer there) or `release_too_old`.
+	SetServerAddress(context.Context, *SetServerAddressRequest) (*SetServerAddressResponse, error)
 	// Moves all leaders out of a zone, one at a time and without failing requests, so that its servers can be
 	// stopped. Repeating the call has no effect. Fails with FAILED_PRECONDITION: `zone_unknown`, or
 	// `quorum_at_risk` if the other zones would have no majority.
@@ -492,6 +511,9 @@ func (UnimplementedClusterServer) AddServer(context.Context, *AddServerRequest) 
 }
 func (UnimplementedClusterServer) RemoveServers(context.Context, *RemoveServersRequest) (*RemoveServersResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method RemoveServers not implemented")
+}
+func (UnimplementedClusterServer) SetServerAddress(context.Context, *SetServerAddressRequest) (*SetServerAddressResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method SetServerAddress not implemented")
 }
 func (UnimplementedClusterServer) DrainZone(context.Context, *DrainZoneRequest) (*DrainZoneResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method DrainZone not implemented")
@@ -648,6 +670,24 @@ func _Cluster_RemoveServers_Handler(srv interface{}, ctx context.Context, dec fu
 	}
 	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
 		return srv.(ClusterServer).RemoveServers(ctx, req.(*RemoveServersRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Cluster_SetServerAddress_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(SetServerAddressRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(ClusterServer).SetServerAddress(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Cluster_SetServerAddress_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(ClusterServer).SetServerAddress(ctx, req.(*SetServerAddressRequest))
 	}
 	return interceptor(ctx, in, info, handler)
 }
@@ -966,6 +1006,10 @@ var Cluster_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "RemoveServers",
 			Handler:    _Cluster_RemoveServers_Handler,
+		},
+		{
+			MethodName: "SetServerAddress",
+			Handler:    _Cluster_SetServerAddress_Handler,
 		},
 		{
 			MethodName: "DrainZone",

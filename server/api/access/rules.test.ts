@@ -77,6 +77,7 @@ const TABLE = `
   Cluster/CreateLedger         .      .     .      .      x        .       .             .      .      .
   Cluster/AddServer            .      .     .      .      x        .       .             .      .      .
   Cluster/RemoveServers        .      .     .      .      x        .       .             .      .      .
+  Cluster/SetServerAddress     .      .     .      .      x        .       .             .      .      .
   Cluster/DrainZone            .      .     .      .      x        .       .             .      .      .
   Cluster/RestoreZone          .      .     .      .      x        .       .             .      .      .
   Cluster/AddZone              .      .     .      .      x        .       .             .      .      .

@@ -110,6 +110,7 @@ const RULES: ReadonlyMap<string, CallRule> = new Map([
     createLedger: ['operator'],
     addServer: ['operator'],
     removeServers: ['operator'],
+    setServerAddress: ['operator'],
     drainZone: ['operator'],
     restoreZone: ['operator'],
     addZone: ['operator'],

@@ -25,6 +25,7 @@ export function clusterHandlers(deps: ServiceDeps) {
       if (wanted.change === 'addServer' || wanted.change === 'removeServers') {
         await access.administration.assertMayDoAlone(caller, wanted);
       }
+      if (wanted.change === 'setAddress') await deps.checkNewAddress(wanted);
       await changeCluster(deps, wanted, signal);
       return {};
     });
@@ -80,6 +81,13 @@ export function clusterHandlers(deps: ServiceDeps) {
       if (serverIds.length > SERVERS_MAX) throw invalid(`server_ids: more than ${SERVERS_MAX}`);
       return { change: 'removeServers', ids: serverIds, ...(acceptRisk && { acceptRisk }) };
     }),
+    SetServerAddress: change(method.setServerAddress, ({ serverId, address, peerAddress }) => ({
+      change: 'setAddress',
+      id: serverId,
+      address,
+      peerAddress,
+      formerPeerAddress: topology().servers.find(({ id }) => id === serverId)?.peerAddress ?? '',
+    })),
     DrainZone: change(method.drainZone, ({ zone }) => ({ change: 'drainZone', zone })),
     RestoreZone: change(method.restoreZone, ({ zone }) => ({ change: 'restoreZone', zone })),
   };

@@ -5,6 +5,7 @@ import type { Gateway } from '../../core/gateway/api.ts';
 import type { ClusterChanges } from '../../core/gateway/cluster-changes.ts';
 import type { Ledgers } from '../../core/gateway/ledgers.ts';
 import type { ArchiveOperation } from '../../core/registry/access-change.ts';
+import type { AddressChange } from '../../core/registry/cluster-change.ts';
 import type { AccessDeps } from '../access/access.ts';
 import type { BankDeps } from './bank.ts';
 import type { FetchTopology } from './free-space.ts';
@@ -25,6 +26,8 @@ export interface ServiceDeps {
    * run its part.
    */
   readonly probeArbiter: (url: string, probeId: string, address?: string) => Promise<BucketProbe>;
+  /** Rejects unless the server answers at its new addresses. */
+  readonly checkNewAddress: (change: AddressChange) => Promise<void>;
   readonly calls: BankDeps['calls'];
   readonly feeds: EventFeeds;
   readonly slotOwners: Uint16Array;

@@ -26,6 +26,7 @@ const REQUESTS: Readonly<Record<string, Record<string, unknown>>> = {
   ListOpenCrossings: { unitId: 1 },
   AddServer: { server: { id: 9, zone: 'hz2', address: 'a:1', peerAddress: 'a:2' } },
   RemoveServers: { serverIds: [9] },
+  SetServerAddress: { serverId: 3, address: '127.0.0.2:7401', peerAddress: '127.0.0.2:7501' },
   DrainZone: { zone: 'hz2' },
   RestoreZone: { zone: 'hz2' },
   AddZone: { zone: 'sh2', city: 'shanghai' },

@@ -48,6 +48,8 @@ export function refusalByState(topology: Topology, change: ClusterChange): Chang
       return addRefusal(topology, change.server);
     case 'removeServers':
       return removeRefusal(topology, change.ids);
+    case 'setAddress':
+      return unknownServer(topology, change.id);
     default:
       return unknownZone(topology, change.zone);
   }
@@ -102,7 +104,7 @@ export function refusalByHealth(
   change: ClusterChange,
   health: ClusterHealth,
 ): ChangeRefusal | null {
-  if (change.change === 'restoreZone') return null;
+  if (change.change === 'restoreZone' || change.change === 'setAddress') return null;
   if (change.change === 'drainZone') return drainRefusal(topology, change.zone, health);
   // A server that is not yet a voter may never become one, because it was never started or was lost
   // with its zone. So it can be removed even while the membership is unsettled.

@@ -3,6 +3,18 @@ import { isAddress, isCertName } from '../address.ts';
 import { isIntegerIn } from '../integer.ts';
 import type { Topology, TopologyServer } from '../topology.ts';
 
+/** Gives a server a new host:port for clients, and one for other servers. */
+export interface AddressChange {
+  readonly change: 'setAddress';
+  readonly id: ServerId;
+  readonly address: string;
+  readonly peerAddress: string;
+  /** The peer address until now. The registry doesn't know those of the founding servers. */
+  readonly formerPeerAddress: string;
+}
+
+const FORMER_ADDRESSES_MAX = 16;
+
 /**
  * An operator's change of the cluster's servers, or the draining or restoring of a zone. The
  * cluster's metadata log stores the request itself.
@@ -18,6 +30,7 @@ export type ClusterChange =
        */
       readonly acceptRisk?: boolean;
     }
+  | AddressChange
   /** Moves all leaders out of the zone until it is restored. */
   | { readonly change: 'drainZone'; readonly zone: string }
   | { readonly change: 'restoreZone'; readonly zone: string };
@@ -50,6 +63,24 @@ export function changedTopology(topology: Topology, change: ClusterChange): Topo
       const removed = [...(topology.removed ?? []), ...change.ids].sort((a, b) => a - b);
       return { ...topology, servers, removed };
     }
+    case 'setAddress': {
+      const { id, address, peerAddress, formerPeerAddress } = change;
+      const servers = topology.servers.map((server): TopologyServer => {
+        if (server.id !== id) return server;
+        // A certificate name that defaults to the host of the peer address must not change with it.
+        const certName = server.certName ?? (server.peerAddress && hostOf(server.peerAddress));
+        const former = new Set([...(server.formerPeerAddresses ?? []), formerPeerAddress]);
+        const formerPeerAddresses = [...former].slice(-FORMER_ADDRESSES_MAX);
+        return {
+          ...server,
+          address,
+          peerAddress,
+          formerPeerAddresses,
+          ...(certName && { certName }),
+        };
+      });
+      return { ...topology, servers };
+    }
     default: {
       const drained = change.change === 'drainZone';
       const zones = topology.zones.map((zone) =>
@@ -75,6 +106,9 @@ export function changeProblem(change: ClusterChange): string | null {
       return ['boolean', 'undefined'].includes(typeof change.acceptRisk)
         ? null
         : 'acceptRisk: true or false';
+    case 'setAddress':
+      if (typeof change.formerPeerAddress !== 'string') return 'formerPeerAddress: not given';
+      return isServerId(change.id) ? addressProblem(change) : `id: must be 1 to ${SERVER_ID_MAX}`;
     case 'drainZone':
     case 'restoreZone':
       return typeof change.zone === 'string' && change.zone !== '' ? null : 'zone: not given';
@@ -87,12 +121,22 @@ function serverProblem(server: TopologyServer): string | null {
   if (typeof server !== 'object' || server === null) return 'server: not given';
   if (!isServerId(server.id)) return `id: must be 1 to ${SERVER_ID_MAX}`;
   if (typeof server.zone !== 'string' || server.zone === '') return 'zone: not given';
-  for (const field of ['address', 'peerAddress'] as const) {
-    if (!isAddress(server[field] ?? '')) return `${field}: must be host:port`;
-  }
+  const problem = addressProblem(server);
+  if (problem !== null) return problem;
   const { certName } = server;
   if (certName === undefined || (typeof certName === 'string' && isCertName(certName))) return null;
   return 'certName: must be a DNS name without a wildcard, or an IP address';
+}
+
+function addressProblem(server: Pick<TopologyServer, 'address' | 'peerAddress'>): string | null {
+  for (const field of ['address', 'peerAddress'] as const) {
+    if (!isAddress(server[field] ?? '')) return `${field}: must be host:port`;
+  }
+  return null;
+}
+
+function hostOf(address: string): string {
+  return address.replace(/:\d+$/, '').replace(/^\[|]$/g, '');
 }
 
 function isServerId(id: unknown): id is ServerId {

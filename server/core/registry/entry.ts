@@ -101,6 +101,10 @@ function canonicalChange(change: ClusterChange): ClusterChange {
     };
   }
   if (change.change === 'removeServers') return { change: 'removeServers', ids: [...change.ids] };
+  if (change.change === 'setAddress') {
+    const { id, address, peerAddress, formerPeerAddress } = change;
+    return { change: 'setAddress', id, address, peerAddress, formerPeerAddress };
+  }
   return { change: change.change, zone: change.zone };
 }
 

@@ -76,6 +76,7 @@ export interface PeerLinksOptions extends Omit<HelloRules, 'peerOf'> {
 }
 
 interface Peer extends PeerEndpoint {
+  address: string;
   readonly lanes: Readonly<Record<Lane, OutgoingStream>>;
   /**
    * `up` while the control stream is open, and `down` once a TCP connection was refused. `unknown`
@@ -132,13 +133,19 @@ export class PeerLinks {
   }
 
   /**
-   * Adds a peer, and connects to it if `start` was called. Does nothing for a peer that is already
-   * known.
+   * Adds a peer, and connects to it if `start` was called. For a peer that is already known, it only
+   * follows a changed address.
    */
   add(endpoint: PeerEndpoint): void {
     if (endpoint.id === this.#self.id)
       throw new Error(`server ${endpoint.id} is listed as its own peer`);
-    if (this.#peers.has(endpoint.id)) return;
+    const known = this.#peers.get(endpoint.id);
+    if (known !== undefined) {
+      if (known.address === endpoint.address) return;
+      known.address = endpoint.address;
+      for (const lane of Object.values(known.lanes)) lane.moveTo(endpoint.address);
+      return;
+    }
     const peer = this.#peer(endpoint);
     this.#peers.set(endpoint.id, peer);
     this.#applyRules(peer);

@@ -95,7 +95,7 @@ interface EncodedFrame {
  * that is reopened with exponential backoff whenever it ends.
  */
 export class OutgoingStream {
-  readonly #options: OutgoingStreamOptions;
+  #options: OutgoingStreamOptions;
   readonly #queue: LinkQueue<PeerMessage | EncodedFrame>;
   readonly #compression = new StreamCompression();
   #state: State = { name: 'closed' };
@@ -161,6 +161,13 @@ export class OutgoingStream {
     this.#isPartitioned = silent;
     this.#queue.relink(nowMs, link);
     this.flush(nowMs);
+  }
+
+  /** Connects to the peer's new address. */
+  moveTo(address: string): void {
+    this.#options = { ...this.#options, peer: { ...this.#options.peer, address } };
+    this.reconnect();
+    this.dialNow();
   }
 
   /** Ends a backoff early, because the peer is known to be back. */

@@ -128,7 +128,9 @@ export class ServerPeers {
    */
   followRegistry(): void {
     const { config, core } = this.#options;
-    const { topology } = core().registry;
+    // Until the log is replayed, only `topologyAtStart` has the addresses of servers that have moved.
+    const { registry } = core();
+    const topology = registry.topology ?? registry.topologyAtStart;
     if (topology === this.#knownTopology) return;
     this.#knownTopology = topology;
     this.#members = namedServers(config, topology);

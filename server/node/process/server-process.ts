@@ -49,6 +49,7 @@ import { NodeDisk } from '../../system/files/disk.ts';
 import { FlushThread } from '../../system/files/flush-thread.ts';
 import { assertNotPromoted } from '../../system/files/promoted-folder.ts';
 import { assertNotRefused } from '../../system/files/refused-folder.ts';
+import { setMemoryBudget } from '../../system/memory-budget.ts';
 import { bind } from '../../system/net/bind.ts';
 import { installResolver } from '../../system/net/install-resolver.ts';
 import { ServerCalls } from '../../system/net/server-calls.ts';
@@ -63,6 +64,7 @@ import { EventLoopDriver } from './event-loop-driver.ts';
 import { feedsOf } from './feeds.ts';
 import { Forecaster } from './forecaster.ts';
 import { memberChannels, openTls } from './members.ts';
+import { checkNewAddress } from './new-address.ts';
 import { answerProbesWhileOpening } from './opening-probes.ts';
 import type { ProcessParts } from './parts.ts';
 import {
@@ -175,6 +177,7 @@ export class ServerProcess {
     if (audit.enabled && audit.secretFile !== undefined) {
       assertRestoredBooks(config, AuditKeys.read(audit.secretFile));
     }
+    setMemoryBudget(memoryOf(config));
     const tls = await openTls(config, log);
     await startResolver(config, log);
     await refuseIfSuperseded(config, tls);
@@ -361,6 +364,7 @@ export class ServerProcess {
         address === undefined
           ? probeBucket(this.#arbiter, url, config.clusterId, probeId)
           : this.#calls.call(address, Cluster.method.probeArbiter, { url, probeId }, PROBE_MS_MAX),
+      checkNewAddress: (change) => checkNewAddress(this.#parts, change),
       calls: this.#calls,
       slotOwners: slotOwners(config.units, config.spareUnits),
       feeds: feedsOf(

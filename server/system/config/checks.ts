@@ -32,11 +32,18 @@ export function isLoopback(address: string): boolean {
   return host === 'localhost' || host === '::1' || /^127(?:\.\d{1,3}){3}$/.test(host);
 }
 
+/** The configuration's fields with an address at which the server listens. */
+export const OWN_ADDRESS_FIELDS = [
+  'listen',
+  'peerListen',
+  'metricsListen',
+  'consoleListen',
+  'httpListen',
+] as const;
+
 /** Returns every address in the configuration, with the path of its field. */
 export function addressesOf(config: ConfigFields): { field: string; address: string }[] {
-  const own = (
-    ['listen', 'peerListen', 'metricsListen', 'consoleListen', 'httpListen'] as const
-  ).flatMap((field) => {
+  const own = OWN_ADDRESS_FIELDS.flatMap((field) => {
     const address = config[field];
     return address === undefined ? [] : [{ field, address }];
   });

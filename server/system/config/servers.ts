@@ -14,14 +14,17 @@ export function certNameOf({ certName, peerAddress }: ServerRow): string {
 
 /**
  * Returns the cluster's current servers with their addresses, which come from the configuration or,
- * for servers added later, from the topology. If the topology is still unknown (null), it returns
+ * for servers that were added later or have moved, from the topology. If the topology is still unknown (null), it returns
  * the configured servers.
  */
 export function serversOf(config: ConfigFields, topology: Topology | null): readonly ServerRow[] {
   if (topology === null) return config.servers;
-  return topology.servers.flatMap(({ id, zone, address, peerAddress, certName }): ServerRow[] => {
+  return topology.servers.flatMap((member): ServerRow[] => {
+    const { id, zone, address, peerAddress } = member;
     const configured = config.servers.find((row) => row.id === id);
-    if (configured !== undefined) return [configured];
+    if (configured !== undefined && !member.formerPeerAddresses?.includes(configured.peerAddress))
+      return [configured];
+    const certName = configured === undefined ? member.certName : certNameOf(configured);
     if (address === undefined || peerAddress === undefined) return [];
     return [{ id, zone, address, peerAddress, ...(certName !== undefined && { certName }) }];
   });

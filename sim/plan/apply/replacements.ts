@@ -17,7 +17,7 @@ export class Replacements {
    */
   #waiting: readonly ServerId[] = [];
   /** The replacement server that has yet to be added to the cluster, or null. */
-  #joining: Required<Omit<TopologyServer, 'certName'>> | null = null;
+  #joining: Required<Omit<TopologyServer, 'certName' | 'formerPeerAddresses'>> | null = null;
   /** The id of each lost server's replacement. */
   readonly #replacedBy = new Map<ServerId, ServerId>();
 

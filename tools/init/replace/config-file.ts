@@ -50,6 +50,11 @@ export function rewriteConfig(file: string, config: ServerConfig, id: number, no
   });
   const changes = { server: id, join: true, zones, servers };
   checkConfig({ ...config, ...changes }, file);
+  updateConfigFile(file, changes);
+}
+
+/** Atomically replaces some fields of a configuration file, and keeps its owner and mode. */
+export function updateConfigFile(file: string, changes: object): void {
   const path = realpathSync(file);
   const model = statSync(path);
   const text = JSON.stringify({ ...(readJsonFile(path) as object), ...changes }, null, 2);

@@ -110,6 +110,7 @@ export class Harness {
       access,
       ledgers: this.ledgers,
       changes: this.changes,
+      checkNewAddress: async () => {},
       topology: () => TOPOLOGY,
       askTopology: () => Promise.reject(new Error('no other server')),
       probeArbiter: () => Promise.reject(new Error('no bucket')),
