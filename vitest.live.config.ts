@@ -12,10 +12,11 @@ const SUITES = {
   smoke: '{failover,commands,recipes,readme-client,audit-bundle}',
   banking: '{audit-papers,audit-reports,bank*,blocks,deposit-*,erasure,loan*,notes*,statement*}',
   operations:
-    '{catch-up,certificates,founders,leaver,machines,members,moving-over,releases,repairs,rollbacks,rooms,runbook,skipped-release,tls-switch,unit-commands,upgrade}',
+    '{catch-up,certificates,founders,leaver,machines,members,memory-limit,moving-over,releases,repairs,rollbacks,rooms,runbook,skipped-release,tls-switch,unit-commands,upgrade}',
   cities: '{arbiter*,city-*,promote*,salvage*,superseded,way-back}',
   years: '{archive*,backup,bases,default-layout,growth,*keepers,spare-units}',
   witness: 'witness',
+  alerts: 'alerts',
   feeds: 'feed-*',
   browser: '{console*,drill-report}',
   languages: '{grpcurl,openapi,python-client}',

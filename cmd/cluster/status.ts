@@ -28,6 +28,7 @@ import { forecastLines } from './forecast-text.ts';
 import { layoutLines, layoutReport, spareLines } from './layout-text.ts';
 import { forwardedView, outageText } from './outage.ts';
 import { NoServerError, OUTAGE_HINT } from './probe.ts';
+import { protectionLines } from './protection-text.ts';
 import { failureTexts, queryAll } from './query-servers.ts';
 import type { ServersFlags } from './servers-flags.ts';
 
@@ -166,6 +167,7 @@ export function statusText(results: readonly TopologyResult[]): string {
     table(rows),
     ...(layout === null ? [] : [...layoutLines(layout), ...spareLines(layout)]),
     ...(topologies.length === 0 ? [] : promotionLines(topologies)),
+    ...protectionLines(topologies),
     ...forecastLines(topologies),
     ...archiveLines(topologies),
     ...(topologies.some(({ access }) => access?.inForce) ? ['rights are in force'] : []),

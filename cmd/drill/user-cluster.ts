@@ -1,5 +1,6 @@
 import { type Command, Option } from 'commander';
 import type { Topology } from '../../client/index.ts';
+import { zoneRoundTrips } from '../../server/console/wire/protection.ts';
 import { spareUnitsAmong, type Zone } from '../../server/core/topology.ts';
 import { loadConfig } from '../../server/system/config/config.ts';
 import { linkOf } from '../../server/system/net/emulation.ts';
@@ -80,16 +81,10 @@ function clusterOfFile(file: string): UserCluster {
 export function clusterOfViews(views: readonly Topology[]): UserCluster {
   const view = registryViewOf(views);
   const base = zonesAndServers(view);
-  const zoneOf = (server: number) => base.servers.find(({ id }) => id === server)?.zone;
-  const measured = (from: Zone, to: Zone): number[] =>
-    views
-      .flatMap(({ zone, timing }) => (zone === from.name ? (timing?.roundTrips ?? []) : []))
-      .flatMap(({ serverId, ms }) => (zoneOf(serverId) === to.name ? [ms] : []));
-  const roundTrips = pairsOfZones(base.zones).flatMap(([a, b]): RoundTrip[] => {
-    // Take the shortest measurement, which includes the least queueing in the servers.
-    const ms = Math.round(10 * Math.min(...measured(a, b), ...measured(b, a))) / 10;
-    return Number.isFinite(ms) ? [{ zones: [a.name, b.name], ms }] : [];
-  });
+  const roundTrips = zoneRoundTrips(
+    base.servers,
+    views.map(({ serverId, timing }) => ({ serverId, roundTrips: timing?.roundTrips })),
+  );
   const placements = unitPlacements(views)
     .filter(({ isPlaced }) => isPlaced)
     .map(({ id, goal, zones }) => ({

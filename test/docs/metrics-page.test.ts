@@ -8,8 +8,15 @@ it('docs/reference/metrics.md says what the definitions of the metrics say', asy
   await expect(await metricsPage()).toMatchFileSnapshot('../../docs/reference/metrics.md');
 });
 
-it('docs/operate/monitor.md has a row for each alert, and for no other', () => {
-  const defined = read('prometheus-rules.yml').match(/(?<=alert: Evenkeel)\w+/g)!;
-  const firstCells = read('operate/monitor.md').match(/^\| `[A-Z].*? \|/gm)!;
-  expect(firstCells.join().match(/\w+/g)!.sort()).toEqual(defined.sort());
+it('each alert links to its own section of docs/operate/alerts.md, which has no other', () => {
+  const rules = read('prometheus-rules.yml');
+  const defined = rules.match(/(?<=alert: Evenkeel)\w+/g)!;
+  expect(rules.match(/(?<=runbook_url: ).*/g)).toEqual(
+    defined.map((name) => `docs/operate/alerts.md#${name.toLowerCase()}`),
+  );
+  expect(
+    read('operate/alerts.md')
+      .match(/(?<=^### ).*/gm)!
+      .sort(),
+  ).toEqual(defined.sort());
 });

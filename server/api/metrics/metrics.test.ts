@@ -12,7 +12,7 @@ import {
 } from '../../../proto/evenkeel/v1/cluster_pb.ts';
 import { Latency } from '../latency/latency.ts';
 import { TOPOLOGY } from '../services/testing/harness.ts';
-import { METRICS, type MetricSources, metricsText } from './metrics.ts';
+import { HISTOGRAMS, METRICS, type MetricSources, metricsText } from './metrics.ts';
 
 const [UNIT] = TOPOLOGY.units;
 const peer = { isFit: true, rttMs: 1, clockOffsetMs: 0 };
@@ -34,6 +34,7 @@ const FIGURES: MetricSources = {
   corruptions: { books: 2, audit: 0, log: 1 },
   checks: [{ unit: 1, checkedMs: 1_800_000_000_500 }],
   idFilters: [{ unit: 1, lookUps: 17, filterBytes: 65_536 }],
+  leaderContacts: [1, 2].map((unit) => ({ unit, hearsLeader: true })),
   issuers: [{ issuer: 'id', keys: { problem: 'HTTP 503' } }],
   topology: {
     ...TOPOLOGY,
@@ -92,6 +93,8 @@ it("a scrape reports units, and open crossings on the unit's leader", async () =
   expect(units.filter((line) => /leader|differ|crossing|transfers/.test(line))).toEqual([
     'evenkeel_unit_leader{unit="1"} 1',
     'evenkeel_unit_leader{unit="2"} 0',
+    'evenkeel_unit_leader_known{unit="1"} 1',
+    'evenkeel_unit_leader_known{unit="2"} 1',
     'evenkeel_unit_books_differ{unit="1"} 1',
     'evenkeel_unit_books_differ{unit="2"} 0',
     `evenkeel_unit_transfers_total{unit="1"} ${2 ** 41}`,
@@ -138,6 +141,7 @@ it('a scrape reports the server itself', async () => {
     'evenkeel_arbiter_silent 1',
     'evenkeel_arbiter_both 0',
     'evenkeel_ailing 1',
+    'evenkeel_health_problem{problem="disk stalled"} 1',
     'evenkeel_clock_error_seconds -0.612',
     'evenkeel_clock_jump_seconds 0',
     'evenkeel_far_servers 1',
@@ -146,6 +150,7 @@ it('a scrape reports the server itself', async () => {
     'evenkeel_peer_heard{peer="1"} 1',
     'evenkeel_peer_heard{peer="3"} 0',
     'evenkeel_peer_heard{peer="4"} 0',
+    'evenkeel_zone_drained{zone="hz2"} 1',
     'evenkeel_history_diverged{peer="1"} 0',
     'evenkeel_history_diverged{peer="3"} 1',
     'evenkeel_history_diverged{peer="4"} 0',
@@ -184,21 +189,13 @@ it('counters, and only counters, end in _total', () => {
   }
 });
 
-it('the shipped alerts use only metrics and labels that exist', async () => {
+it('the shipped alerts use only metrics that exist', () => {
   const file = new URL('../../../docs/prometheus-rules.yml', import.meta.url);
-  const rules = readFileSync(file, 'utf8').matchAll(/^ +expr: (.*)$/gm);
-  const known = await samples();
   // The jobs for feeds and witnesses have metrics of their own.
-  const asked = [...rules].flatMap(([, expression]) => [
-    ...expression!.matchAll(/evenkeel_(?!feed_|witness_)\w+(?:\{.*?\})?/g),
-  ]);
-  expect(asked.length).toBeGreaterThan(8);
-  for (const [selector] of asked) {
-    // A label that is matched by a pattern has no one value to look for.
-    const series = selector.replace(/\{\w+=~.*/, '');
-    const found = known.some(
-      (line) => line.startsWith(series) && /^[{ ]/.test(line.slice(series.length)),
-    );
-    expect([series, found]).toEqual([series, true]);
-  }
+  const asked = readFileSync(file, 'utf8').match(/evenkeel_(?!feed_|witness_)\w+/g)!;
+  const known = [
+    ...Object.keys(METRICS),
+    ...Object.keys(HISTOGRAMS).map((name) => `${name}_bucket`),
+  ];
+  expect(asked.filter((name) => !known.includes(name))).toEqual([]);
 });

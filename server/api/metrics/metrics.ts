@@ -39,6 +39,8 @@ export interface MetricSources {
     readonly lookUps: number;
     readonly filterBytes: number;
   }[];
+  /** Whether each replica is in contact with a leader. A learner remembers a silent leader for ever. */
+  readonly leaderContacts: readonly { readonly unit: number; readonly hearsLeader: boolean }[];
   readonly latency: Latency;
   /** The institutions' backlog of business days. Only the cluster registry's leader reports it. */
   readonly backlog?: BacklogReport | null;
@@ -73,6 +75,13 @@ export const METRICS = {
     type: 'gauge',
     help: '1 if this server leads the unit.',
     ...perUnit((unit) => Number(unit.role === Role.LEADER)),
+  },
+  evenkeel_unit_leader_known: {
+    type: 'gauge',
+    help: '1 if this replica leads the unit, or has heard from its leader within an election timeout.',
+    label: 'unit',
+    samples: ({ leaderContacts }) =>
+      leaderContacts.map(({ unit, hearsLeader }) => [Number(hearsLeader), unit]),
   },
   evenkeel_unit_term: {
     type: 'gauge',
@@ -238,6 +247,12 @@ export const METRICS = {
     label: 'ledger',
     samples: ({ backlog }) => backlog?.unreadableLedgers.map((ledger) => [1, ledger]) ?? [],
   },
+  evenkeel_last_backup_timestamp_seconds: {
+    type: 'gauge',
+    help: 'Time of the newest backup that this server knows of, or 0. It may be up to an hour too early, except on the server that the backup job called. Only with an audit log, which backups need.',
+    samples: ({ topology: { archive } }) =>
+      archive?.hasAuditLog ? [[Number(archive.lastBackupMs) / 1_000]] : [],
+  },
   evenkeel_horizon_timestamp_seconds: {
     type: 'gauge',
     help: 'Rows up to this time are archived. It is 0 if none are.',
@@ -307,6 +322,13 @@ export const METRICS = {
     samples: ({ topology: { tls } }) =>
       tls ? [[Number(tls.filesProblem !== ''), tls.filesProblem]] : [],
   },
+  evenkeel_tls_client_certificate_expiry_timestamp_seconds: {
+    type: 'gauge',
+    help: "Expiry of a caller's certificate. Reported only while a certificate that is overdue for renewal is in use, and for a day afterwards unless a new one replaces it.",
+    label: 'client',
+    samples: ({ topology: { tls } }) =>
+      tls?.expiringClients.map(({ name, untilMs }) => [untilMs / 1_000, name]) ?? [],
+  },
   evenkeel_token_keys_failing: {
     type: 'gauge',
     help: "1 while this server cannot read the identity provider's keys. 'evenkeel status' says why.",
@@ -328,6 +350,12 @@ export const METRICS = {
     type: 'gauge',
     help: "1 while this server is unhealthy and hands its units to others. 'evenkeel status' says why.",
     samples: ({ topology }) => [[Number(topology.ailment !== '')]],
+  },
+  evenkeel_health_problem: {
+    type: 'gauge',
+    help: '1, with the reason as its label. Reported only while this server is unhealthy.',
+    label: 'problem',
+    samples: ({ topology: { ailment } }) => (ailment === '' ? [] : [[1, ailment]]),
   },
   evenkeel_clock_error_seconds: {
     type: 'gauge',
@@ -367,6 +395,19 @@ export const METRICS = {
           const isHeard = peers.some((one) => one.server === id && one.heardMsAgo <= HEARD_MS);
           return [Number(isHeard), id];
         }),
+  },
+  evenkeel_peer_round_trip_seconds: {
+    type: 'gauge',
+    help: 'Round-trip time of the latest heartbeat to the peer. It includes any wait in the two servers.',
+    label: 'peer',
+    samples: ({ topology: { timing } }) =>
+      timing?.roundTrips.map(({ serverId, ms }) => [ms / 1_000, serverId]) ?? [],
+  },
+  evenkeel_zone_drained: {
+    type: 'gauge',
+    help: "1 from 'evenkeel zone drain' until 'evenkeel zone restore'.",
+    label: 'zone',
+    samples: ({ topology }) => topology.zones.map(({ name, drained }) => [Number(drained), name]),
   },
   evenkeel_history_diverged: {
     type: 'gauge',

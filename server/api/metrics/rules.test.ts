@@ -102,7 +102,7 @@ const SCENES: Readonly<Record<string, readonly Scene[]>> = {
       sounds: [
         [
           { ...JOB, ...UNIT, ...PAGE },
-          "Several clusters are scraped as evenkeel  and mask each other's alerts: give each its own job or cluster label",
+          "Several clusters are scraped as evenkeel  and mask each other's alerts: give each its own cluster label",
         ],
       ],
     },
@@ -179,6 +179,35 @@ const SCENES: Readonly<Record<string, readonly Scene[]>> = {
       what: 'a unit whose copies are all on servers that are down',
       series: { [`evenkeel_unit_unanswered_requests{${a},unit="1"}`]: '0' },
       sounds: [[{ ...JOB, ...UNIT, ...PAGE }, 'Unit 1 has no leader and cannot book']],
+    },
+    {
+      what: 'a leader whose scrape fails',
+      series: {
+        [`up{${a}}`]: '0',
+        [`evenkeel_unit_leader{${b},unit="1"}`]: '0',
+        [`evenkeel_unit_leader_known{${b},unit="1"}`]: '1',
+      },
+      sounds: [],
+    },
+    {
+      what: 'servers of 0.5.0 with a job each',
+      series: {
+        'evenkeel_unit_leader{job="evenkeel-a",instance="a",unit="1"}': '1',
+        'evenkeel_unit_leader{job="evenkeel-b",instance="b",unit="1"}': '0',
+      },
+      sounds: [],
+    },
+    {
+      what: 'two clusters with a job each, and no label',
+      series: {
+        'evenkeel_unit_leader{job="evenkeel-retail",instance="a",unit="1"}': '1',
+        'evenkeel_unit_leader{job="evenkeel-retail",instance="b",unit="1"}': '0',
+        'evenkeel_unit_leader{job="evenkeel-cards",instance="a",unit="1"}': '0',
+        'evenkeel_unit_leader{job="evenkeel-cards",instance="b",unit="1"}': '0',
+      },
+      sounds: [
+        [{ job: 'evenkeel-cards', ...UNIT, ...PAGE }, 'Unit 1 has no leader and cannot book'],
+      ],
     },
     {
       what: 'a unit with one leader',
@@ -373,6 +402,64 @@ const SCENES: Readonly<Record<string, readonly Scene[]>> = {
       sounds: [],
     },
   ],
+  EvenkeelRoundTripSlow: [
+    ...[
+      ['0.031x100 0.35', '350ms'],
+      ['0.031x100 0.15', '150ms'],
+    ].map(
+      ([values, mean]): Scene => ({
+        what: `round trips of ${values}`,
+        series: { [`evenkeel_peer_round_trip_seconds{${a},peer="3"}`]: values! },
+        interval: '1m',
+        at: '2h10m',
+        sounds: [
+          [{ ...AT_A, peer: '3', ...TICKET }, `A round trip from a to server 3 takes ${mean}`],
+        ],
+      }),
+    ),
+    {
+      what: 'a far city',
+      series: { [`evenkeel_peer_round_trip_seconds{${a},peer="3"}`]: '0.35' },
+      interval: '1m',
+      at: '1h',
+      sounds: [],
+    },
+  ],
+  EvenkeelZoneDrained: ['3h', '5h'].map((at) => ({
+    what: `a drain of ${at}`,
+    series: { [`evenkeel_zone_drained{${a},zone="hz1"}`]: '1' },
+    interval: '5m',
+    at,
+    sounds:
+      at === '3h'
+        ? []
+        : [
+            [
+              { ...JOB, zone: 'hz1', ...TICKET },
+              'Zone hz1 has been drained for hours, and leads no unit',
+            ],
+          ],
+  })),
+  EvenkeelBackupMissing: ['1d', '2d'].map((at) => ({
+    what: `no backup for ${at}`,
+    series: { [`evenkeel_last_backup_timestamp_seconds{${a}}`]: '0' },
+    interval: '1h',
+    at,
+    sounds: at === '1d' ? [] : [[{ ...JOB, ...TICKET }, 'evenkeel  has never been backed up']],
+  })),
+  EvenkeelBackupOverdue: ['3600', '86400'].map((newest) => ({
+    what: `a backup at second ${newest}, of which one server knows`,
+    series: {
+      [`evenkeel_last_backup_timestamp_seconds{${a}}`]: newest,
+      [`evenkeel_last_backup_timestamp_seconds{${b}}`]: '1',
+    },
+    interval: '1h',
+    at: '2d',
+    sounds:
+      newest === '86400'
+        ? []
+        : [[{ ...JOB, ...TICKET }, 'The last backup of evenkeel  is 1d 23h 0m 0s old']],
+  })),
   EvenkeelReplicaBehind: [
     {
       what: 'a replica that is left behind',
@@ -481,6 +568,14 @@ const SCENES: Readonly<Record<string, readonly Scene[]>> = {
   ],
   EvenkeelServerAiling: [
     {
+      what: 'a server that names its problem',
+      series: {
+        [`evenkeel_ailing{${a}}`]: '1',
+        [`evenkeel_health_problem{${a},problem="disk stalled"}`]: '1',
+      },
+      sounds: [[{ ...AT_A, ...TICKET }, 'a is unhealthy and does not lead: disk stalled']],
+    },
+    {
       what: 'a server that gives its units away',
       series: { [`evenkeel_ailing{${a}}`]: '1' },
       sounds: [
@@ -578,6 +673,24 @@ const SCENES: Readonly<Record<string, readonly Scene[]>> = {
       sounds: [[{ ...AT_A, ...TICKET, problem: 'why' }, "a can't use its certificate files: why"]],
     },
     { what: 'good files', series: { [`evenkeel_tls_files_refused{${a}}`]: '0' }, sounds: [] },
+  ],
+  EvenkeelClientCertificateExpires: [
+    {
+      what: 'a caller whose certificate two servers have seen',
+      series: Object.fromEntries(
+        [a, b].map((at) => [
+          `evenkeel_tls_client_certificate_expiry_timestamp_seconds{${at},client="cert:cards"}`,
+          '86400',
+        ]),
+      ),
+      sounds: [
+        [
+          { ...JOB, client: 'cert:cards', ...TICKET },
+          'The certificate of cert:cards is overdue for renewal',
+        ],
+      ],
+    },
+    { what: 'no such caller', series: { [`up{${a}}`]: '1' }, sounds: [] },
   ],
   EvenkeelTokenKeysFailing: [
     {
@@ -741,19 +854,32 @@ function ofTwelveHours(hoursLeft: number): Scene['series'] {
   );
 }
 
+/** The alerts that compare a cluster's servers, and so have the label `server_group`. */
+const ACROSS_JOBS = new Set(
+  readFileSync(RULES, 'utf8')
+    .split('- alert: ')
+    .flatMap((rule) => (rule.includes('(server_group)') ? /^\w+/.exec(rule)![0] : [])),
+);
+
 function promtool(...args: string[]) {
   return spawnSync('promtool', args, { encoding: 'utf8' });
 }
 
 /** Gives the scene in the form that promtool reads. JSON is valid YAML. */
 function testFile(alarm: string, { series, at, interval = INTERVAL, sounds }: Scene): object {
+  // Prometheus has a series `up` for each server that it scrapes.
+  const targets = Object.keys(series).map(
+    (name) => `up{${name.match(/\b(job|instance|cluster)="[^"]*"/g)?.join() ?? ''}}`,
+  );
+  const all = { ...Object.fromEntries(targets.map((name) => [name, '1x720 1'])), ...series };
+  const anchor = alarm.replace('Evenkeel', '').toLowerCase();
   return {
     rule_files: [RULES],
     evaluation_interval: interval,
     tests: [
       {
         interval,
-        input_series: Object.entries(series).map(([name, values]) => ({
+        input_series: Object.entries(all).map(([name, values]) => ({
           series: name,
           values: `${values}${LASTS_10_MIN}`,
         })),
@@ -762,8 +888,8 @@ function testFile(alarm: string, { series, at, interval = INTERVAL, sounds }: Sc
             eval_time: at ?? '2m',
             alertname: alarm,
             exp_alerts: sounds.map(([labels, summary]) => ({
-              exp_labels: labels,
-              exp_annotations: { summary },
+              exp_labels: ACROSS_JOBS.has(alarm) ? { ...labels, server_group: labels.job } : labels,
+              exp_annotations: { summary, runbook_url: `docs/operate/alerts.md#${anchor}` },
             })),
           },
         ],
@@ -798,6 +924,9 @@ it.skipIf(isMissing)(
       }),
     );
     const { status, stdout, stderr } = promtool('test', 'rules', ...files);
-    expect([status, status === 0 ? '' : stdout + stderr]).toEqual([0, '']);
+    expect([
+      status,
+      status === 0 ? '' : (stdout + stderr).replace(/^Unit Testing.*\n *SUCCESS\n+/gm, ''),
+    ]).toEqual([0, '']);
   },
 );

@@ -11,6 +11,7 @@ import { farServerOf } from '../wire/far-server.ts';
 import { type Alert, alertsOf } from './alerts.ts';
 import { Crossings } from './crossings.ts';
 import { LoadCharts, loadTiles } from './load.ts';
+import { protectionTiles } from './protection.ts';
 import { UnitsTable } from './units.ts';
 import { zonesSection } from './zones.ts';
 
@@ -41,6 +42,7 @@ export function Overview({ session, state: live }: { session: Session; state: Li
       ${loadTiles(picture, past, format)}
       ${zonesSection(picture, format)}
       ${farServer(picture)}
+      ${protectionTiles(picture, format)}
       ${h(LoadCharts, { past, format })}
       ${h(UnitsTable, { session, picture, origins, isPaused: paused !== null })}
       <div class="pair">${eventLog(past, format)}${h(Crossings, { session, units: picture.units })}</div>

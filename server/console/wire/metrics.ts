@@ -2,6 +2,7 @@
 // releases, so fields may only be added.
 
 import type { PromotionMetrics } from './far-server.ts';
+import type { ExpiringClient, RoundTripReport } from './protection.ts';
 
 /** The response of `Console/GetFigures`, which the console page polls. */
 export interface MetricsResponse {
@@ -58,6 +59,11 @@ export interface ServerMetrics {
    */
   readonly historyMs?: number;
   readonly promotion?: PromotionMetrics | undefined;
+  // Releases up to 0.5.0 omit the following fields.
+  /** Time of the newest backup that the server knows of, or 0. */
+  readonly lastBackupMs?: number;
+  readonly expiringClients?: readonly ExpiringClient[] | undefined;
+  readonly roundTrips?: RoundTripReport['roundTrips'];
 }
 
 export interface ZoneMetrics {

@@ -37,7 +37,7 @@ export interface PeerView {
    * reserve. Whether the peer last reported that this reserve is used up too.
    */
   isReserveSpent: boolean;
-  /** The latest round-trip time of at most CLOCK_RTT_MS_MAX, or null until one was measured. */
+  /** The latest round-trip time, or null until one was measured. */
   rttMs: number | null;
   /** The peer's wall clock minus this server's, or null until it was measured. */
   clockOffsetMs: number | null;
@@ -76,11 +76,10 @@ export class PeerViews {
     if (message.echoUs === 0 || sentMs < this.#sinceMs) return isRestart;
     view.heardMs = Math.max(view.heardMs, Math.min(sentMs, nowMs));
     const rttMs = nowMs - sentMs;
+    if (rttMs < 0) return isRestart;
+    view.rttMs = rttMs;
     // The offset's error is up to half the round trip, so slow responses are not used.
-    if (rttMs >= 0 && rttMs <= CLOCK_RTT_MS_MAX) {
-      view.rttMs = rttMs;
-      view.clockOffsetMs = message.wallMs + rttMs / 2 - wallMs;
-    }
+    if (rttMs <= CLOCK_RTT_MS_MAX) view.clockOffsetMs = message.wallMs + rttMs / 2 - wallMs;
     return isRestart;
   }
 

@@ -34,6 +34,8 @@ import { assertBooksAllow } from './horizon-checks.ts';
 const NAMED_FEEDS_MAX = 8;
 /** Timeout for recording a backup's progress in the cluster registry. */
 const REPORT_BACKUP_MS = 10_000;
+/** Resolution with which the cluster registry records the time of the last backup. */
+const BACKUP_STEP_MS = DAY_MS / 24;
 
 /**
  * The server's part in archiving. It validates and stores a new archive horizon (the point up to
@@ -45,6 +47,8 @@ export class Archiving {
   readonly #audit: Audit | null;
   readonly #archiver: Archiver;
   readonly #minimumDays: number;
+  /** The time of the newest backup that was reported to this process, in ms since 1970. */
+  #lastBackupMs = 0;
 
   constructor(core: Server, audit: Audit | null, archiver: Archiver, minimumDays: number) {
     this.#core = core;
@@ -55,12 +59,14 @@ export class Archiving {
 
   get status(): ArchiveStatus {
     const { epoch = 0, time = '0', baseHash = '' } = this.#core.registry.horizon ?? {};
-    const { units } = this.#core;
+    const { units, registry } = this.#core;
+    const backup = registry.feeds.find(({ name }) => name === BACKUP_FEED);
     const booksOf = ({ books }: LedgerUnit): SqliteBooks => books as SqliteBooks;
     const isDeleting = (one: LedgerUnit): boolean =>
       booksOf(one).isArchiving || booksOf(one).horizonEpoch < epoch;
     return create(ArchiveStatusSchema, {
       hasAuditLog: this.#audit !== null,
+      lastBackupMs: BigInt(Math.max(this.#lastBackupMs, backup?.atMs ?? 0)),
       minimumDays: this.#minimumDays,
       epoch,
       baseHash,
@@ -131,7 +137,7 @@ export class Archiving {
     if (owner.length > prefix.length)
       throw denial('permission_denied', `'${name}' names a feed of another caller: rename yours`);
     const atMs = currentTimeMs(this.#core.time);
-    return this.#report({ name, beforeMs: Math.min(beforeMs, atMs), atMs }, signal);
+    return this.#report({ name, beforeMs: Math.min(beforeMs, atMs), atMs }, DAY_MS, signal);
   }
 
   /**
@@ -143,17 +149,18 @@ export class Archiving {
     // Dating the report by the backup's cut keeps a slow run from moving the recorded progress
     // back.
     const mark = { name: BACKUP_FEED, beforeMs: timeMs + 1, atMs: timeMs };
-    await Promise.race([this.#report(mark, timeout), once(timeout, 'abort')]);
+    this.#lastBackupMs = Math.max(this.#lastBackupMs, timeMs);
+    await Promise.race([this.#report(mark, BACKUP_STEP_MS, timeout), once(timeout, 'abort')]);
     if (timeout.aborted) throw new EvenkeelError('unavailable', 'the registry does not answer');
   }
 
   /**
    * Records in the cluster's metadata how far a change feed or backup has read, so that archiving
-   * deletes nothing unread. Progress is tracked in steps of 1 day. The steps are proportionally
-   * shorter if transfers may be archived before they are 35 days old.
+   * deletes nothing unread. Progress is tracked in steps of `stepMsMax`, or shorter ones if
+   * transfers may be archived before they are 35 days old.
    */
-  #report(mark: FeedProgress, signal: AbortSignal): Promise<void> {
-    const stepMs = Math.round(Math.min(this.#minimumDays / HORIZON_DAYS_MIN, 1) * DAY_MS);
+  #report(mark: FeedProgress, stepMsMax: number, signal: AbortSignal): Promise<void> {
+    const stepMs = Math.round(Math.min((this.#minimumDays / HORIZON_DAYS_MIN) * DAY_MS, stepMsMax));
     return callGateway(signal, (done) => this.#core.changes.reportFeed({ mark, stepMs }, done));
   }
 }

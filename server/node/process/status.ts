@@ -51,6 +51,10 @@ export function metricSourcesOf(
       lookUps: idLookUps,
       filterBytes: machine.idFilterBytes,
     })),
+    leaderContacts: core.units.map(({ unit, group }) => ({
+      unit,
+      hearsLeader: group.raft.hearsLeader,
+    })),
     audit: audit?.view ?? [],
     accessLog: access.accessLog,
     issuers: access.issuers?.all ?? [],

@@ -29,6 +29,9 @@ import type { ProcessParts } from './parts.ts';
 import { slotRanges } from './slot-ranges.ts';
 import { VERSION } from './version.ts';
 
+/** Age from which a round-trip time is no longer reported, because the peer may be gone. */
+const ROUND_TRIP_AGE_MS_MAX = 10_000;
+
 /**
  * Builds the response of GetTopology from this server's replica of the cluster registry and the
  * state of its other replicas. It leaves out the archive status, and the usage and forecast, which
@@ -101,8 +104,10 @@ export function baseTopologyOf(
       cityMaxMs: city.max,
       remoteMinMs: remote.min,
       remoteMaxMs: remote.max,
-      roundTrips: peers.flatMap(({ server, rttMs }) =>
-        rttMs === null ? [] : [{ serverId: server, ms: rttMs }],
+      roundTrips: peers.flatMap(({ server, rttMs, heardMsAgo }) =>
+        rttMs === null || heardMsAgo > ROUND_TRIP_AGE_MS_MAX
+          ? []
+          : [{ serverId: server, ms: rttMs }],
       ),
     },
     // Peers that refuse this server, or that it refuses. Both sides know the reason. Removed

@@ -1,6 +1,7 @@
 import { isIPv6, type Socket } from 'node:net';
 import { TLSSocket } from 'node:tls';
 import type { TlsTrust } from '../tls/credentials.ts';
+import type { ClientCertificate } from '../tls/expiring-clients.ts';
 import { PeerCertificate } from '../tls/peer-certificate.ts';
 import type { ServerTls } from '../tls/server-tls.ts';
 
@@ -101,15 +102,20 @@ interface CachedIdentity {
   readonly trust: TlsTrust;
   readonly members: readonly NamedMember[];
   readonly untilMs: number;
+  readonly client?: ClientCertificate;
 }
 
 function certificateProof(shown: PeerCertificate, rules: ConnectionRules): () => PeerIdentity {
   let found = identify(shown, rules);
   return () => {
-    const { proof, trust, members, untilMs } = found;
+    const { proof, trust, members, untilMs, client } = found;
     if (proof.kind === 'refused') return proof;
     const isSame = trust === rules.tls.credentials.trust && members === rules.members();
-    if (isSame && Date.now() <= untilMs) return proof;
+    const nowMs = Date.now();
+    if (isSame && nowMs <= untilMs) {
+      if (client !== undefined) rules.tls.clients.recordUse(client, nowMs);
+      return proof;
+    }
     found = identify(shown, rules);
     if (found.proof.kind === 'refused') {
       found = { ...found, proof: { ...found.proof, hasLapsed: true } };
@@ -127,5 +133,5 @@ function identify(shown: PeerCertificate, rules: ConnectionRules): CachedIdentit
   const verdict = shown.asClient(trust, Date.now());
   if ('refusal' in verdict) return { ...basis, proof: { kind: 'refused', why: verdict.refusal } };
   const { name, untilMs } = verdict;
-  return { ...basis, untilMs, proof: { kind: 'client', name } };
+  return { ...basis, untilMs, client: verdict, proof: { kind: 'client', name } };
 }

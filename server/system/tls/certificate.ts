@@ -3,6 +3,7 @@ import { isIP } from 'node:net';
 import { isCertName } from '../../core/address.ts';
 import { EvenkeelError } from '../../core/error.ts';
 import { shortLine } from '../text/plain-text.ts';
+import type { Validity } from './issue.ts';
 import { COMMON_NAME_CHARS_MAX } from './limits.ts';
 
 /** A certificate, followed by those that lead to its CA. */
@@ -120,4 +121,8 @@ export function timeProblem(chain: readonly X509Certificate[], nowMs: number): s
 /** Returns the earliest expiry among the chain's certificates, in ms since 1970. */
 export function expiryOf(chain: readonly X509Certificate[]): number {
   return Math.min(...chain.map(({ validToDate }) => validToDate.getTime()));
+}
+
+export function validityOf({ validFromDate, validToDate }: X509Certificate): Validity {
+  return { fromMs: validFromDate.getTime(), untilMs: validToDate.getTime() };
 }

@@ -9,14 +9,15 @@ import {
   quoted,
   serverProblem,
   timeProblem,
+  validityOf,
 } from './certificate.ts';
 import { type ClientName, clientNameOf } from './client-name.ts';
 import type { TlsTrust } from './credentials.ts';
+import type { ClientCertificate } from './expiring-clients.ts';
+import { warningTime } from './expiry.ts';
 import { CHAIN_LENGTH_MAX } from './limits.ts';
 
-export type ClientVerdict =
-  | { readonly name: string; readonly untilMs: number }
-  | { readonly refusal: string };
+export type ClientVerdict = ClientCertificate | { readonly refusal: string };
 
 /**
  * The certificate chain that the other end presented in a TLS handshake. Its checks add to
@@ -73,7 +74,7 @@ export class PeerCertificate {
   }
 
   /**
-   * Returns the caller name and expiry of a valid client certificate, or else why it is refused.
+   * Returns the caller name and the times of a valid client certificate, or else why it is refused.
    */
   asClient({ servers, clients }: TlsTrust, nowMs: number): ClientVerdict {
     this.#name ??= clientNameOf(this.#chain[0]);
@@ -83,7 +84,8 @@ export class PeerCertificate {
       this.#pathProblem(clients, file, nowMs) ?? this.#clientUseProblem() ?? this.#opensslProblem();
     if (problem !== null) return { refusal: this.#sentence(problem) };
     if ('problem' in named) return { refusal: this.#sentence(named.problem) };
-    return { name: named.name, untilMs: expiryOf(this.#path!) };
+    const path = this.#path!;
+    return { name: named.name, untilMs: expiryOf(path), dueMs: warningTime(path.map(validityOf)) };
   }
 
   #pathProblem(authorities: TrustedCas, file: string, atMs: number): string | null {

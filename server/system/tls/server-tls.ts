@@ -7,6 +7,7 @@ import {
   lostHostsProblem,
   timeProblem,
   timeText,
+  validityOf,
 } from './certificate.ts';
 import {
   credentialsOf,
@@ -15,6 +16,7 @@ import {
   type TlsSettings,
   type TlsTrust,
 } from './credentials.ts';
+import { type ExpiringClient, ExpiringClients } from './expiring-clients.ts';
 import { endingSoon } from './expiry.ts';
 import type { Validity } from './issue.ts';
 import { RELOAD_MS } from './limits.ts';
@@ -34,12 +36,14 @@ export interface TlsState {
   readonly expiresAtMs: number;
   /** The validity periods of the certificate, and then of each CA on its path. */
   readonly chain: readonly Validity[];
+  readonly expiringClients: ExpiringClient[];
   /** Why the current certificate files can't be used, or '' if they can. */
   readonly filesProblem: string;
 }
 
 /** Holds a server's TLS credentials, and hot-reloads them when its files contain valid new ones. */
 export class ServerTls {
+  readonly clients = new ExpiringClients();
   readonly #options: ServerTlsOptions;
   readonly #listeners = new Set<() => void>();
   #credentials: TlsCredentials;
@@ -83,10 +87,8 @@ export class ServerTls {
       plaintext: this.plaintext,
       serialNumber: path[0].serialNumber,
       expiresAtMs: expiryOf(path),
-      chain: path.map((one) => ({
-        fromMs: one.validFromDate.getTime(),
-        untilMs: one.validToDate.getTime(),
-      })),
+      chain: path.map(validityOf),
+      expiringClients: this.clients.expiring(Date.now()),
       filesProblem: this.#filesProblem,
     };
   }
