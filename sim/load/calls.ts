@@ -128,9 +128,11 @@ export class UnaryCalls {
   #check(call: Call, attempt: Attempt, nowUs: number): void {
     const { addresses, pauses, world } = this.#options;
     const host = world.host(attempt.to);
-    if (!host.isPaused) attempt.heardUs = nowUs;
+    const isUnreachable = world.isUnreachable(attempt.to);
+    if (!host.isPaused && !isUnreachable) attempt.heardUs = nowUs;
     const isSilent = isDead(pauses, attempt.to, nowUs - attempt.heardUs, nowUs);
-    const isGone = host.server !== attempt.process || !addresses.includes(attempt.to);
+    const isGone =
+      (host.server !== attempt.process && !isUnreachable) || !addresses.includes(attempt.to);
     if (isGone || isSilent || nowUs >= attempt.endUs) {
       this.#failed(call, 0);
     }
@@ -175,7 +177,8 @@ export class UnaryCalls {
       return;
     }
     if (process === null) {
-      this.#failed(call, 2 * delayUs);
+      const timeoutUs = connectTimeoutUs(call.failures, addresses.length);
+      this.#failed(call, world.isUnreachable(to) ? timeoutUs : 2 * delayUs);
       return;
     }
     this.#options.reached(to);

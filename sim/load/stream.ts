@@ -168,7 +168,8 @@ export class TransferStream {
       return;
     }
     if (process === null) {
-      this.#failed(2 * delayUs);
+      const timeoutUs = connectTimeoutUs(this.#failures, addresses.length);
+      this.#failed(world.isUnreachable(to) ? timeoutUs : 2 * delayUs);
       return;
     }
     this.#options.reached(to);
@@ -187,7 +188,11 @@ export class TransferStream {
   #checkConnection(connection: Connection, nowUs: number): void {
     const { addresses, pauses, world } = this.#options;
     const host = world.host(connection.to);
-    if (host.server !== connection.process || !addresses.includes(connection.to)) {
+    const isUnreachable = world.isUnreachable(connection.to);
+    if (
+      (host.server !== connection.process && !isUnreachable) ||
+      !addresses.includes(connection.to)
+    ) {
       this.#failed(0);
       return;
     }
@@ -203,7 +208,7 @@ export class TransferStream {
         this.#failed(0);
         return;
       }
-      if (host.isPaused) continue;
+      if (host.isPaused || isUnreachable) continue;
       pauses.heardAfter(connection.to, (silentUs - PING_US) / 1_000, nowUs / 1_000);
       connection.heardUs = connection.pingUs;
     }

@@ -1,4 +1,4 @@
-import { Outcome } from '../load/request-log.ts';
+import { isServed, Outcome } from '../load/request-log.ts';
 import type { DrillBounds } from '../plan/bounds.ts';
 import { mayDiverge, SWARM } from '../plan/draw.ts';
 import type { RunPlan } from '../plan/plan.ts';
@@ -66,6 +66,26 @@ export function checksOfAnyRun(record: RunRecord, metrics: RunMetrics): VerdictR
   ];
 }
 
+/**
+ * Whether service resumed only because the run lifted a permanent fault, as it does when the load
+ * ends. That is no recovery.
+ */
+export function recoversOnlyAfterLoad(
+  { plan, loadEndedMs }: RunRecord,
+  marks: Milestones,
+  bounds: DrillBounds,
+): boolean {
+  const isPermanent = bounds.promoted !== true && plan.faults.some(({ forMs }) => forMs === null);
+  return isPermanent && (marks.T4.atMs ?? 0) > loadEndedMs;
+}
+
+function servedAfterLoad({ requests: log, loadEndedMs }: RunRecord): number {
+  let served = 0;
+  for (let row = 0; row < log.count; row++)
+    if (isServed(log, row) && log.answeredMs[row]! > loadEndedMs) served += 1;
+  return served;
+}
+
 function boundChecks(
   record: RunRecord,
   metrics: RunMetrics,
@@ -73,20 +93,19 @@ function boundChecks(
   bounds: DrillBounds,
 ): VerdictRow[] {
   const { availability, answeredWithin2s, rtoMs, longestGapMs, latencyMs, requests } = metrics;
-  // A permanent fault is lifted when the load ends. Service that resumes only then is no recovery.
-  const isPermanent =
-    bounds.promoted !== true && record.plan.faults.some(({ forMs }) => forMs === null);
-  const isCutShort = isPermanent && (marks.T4.atMs ?? 0) > record.loadEndedMs;
-  const never = isCutShort ? 'not before the run ended the fault' : 'a unit did not recover';
-  const gapMs = isCutShort ? null : longestGapMs;
+  const isRecoveryForced = recoversOnlyAfterLoad(record, marks, bounds);
+  const unserved =
+    requests.failed + requests.open + (isRecoveryForced ? servedAfterLoad(record) : 0);
+  const never = isRecoveryForced ? 'not before the run ended the fault' : 'a unit did not recover';
+  const gapMs = isRecoveryForced ? null : longestGapMs;
   return [
     ...atLeast('availability', bounds.availability, availability),
     ...atLeast('answered within 2 s', bounds.answeredWithin2s, answeredWithin2s),
-    ...within('recovery time', bounds.rtoMs, isCutShort ? null : rtoMs, never),
+    ...within('recovery time', bounds.rtoMs, rtoMs, never),
     ...within('longest gap', bounds.longestGapMs, gapMs, 'until the run ended the fault'),
     ...within('p99 latency', bounds.p99Ms, latencyMs.p99, NO_P99),
     ...within('leaders home after the end of faults', bounds.failBackMs, ...failBack(marks)),
-    ...atMost('requests not served', bounds.failed, requests.failed + requests.open, count),
+    ...atMost('requests not served', bounds.failed, unserved, count),
   ];
 }
 

@@ -33,6 +33,24 @@ describe('a run of a plan', () => {
     expect(checks.filter(({ pass }) => !pass)).toEqual([]);
   });
 
+  it("lets the lost zone's clients wait for their keepalive timeout", () => {
+    const { dueMs, answeredMs, count } = record.requests;
+    const waits = Array.from({ length: count }, (_, row) => answeredMs[row]! - dueMs[row]!);
+    expect(waits.reduce((a, b) => Math.max(a, b))).toBeGreaterThan(1_000);
+  });
+
+  it('fails if service resumes only when the run lifts a permanent fault', () => {
+    const faults = ['hz1', 'hz2'].flatMap((zone) => loseZone(USUAL_ROLES, 200, null, zone));
+    const lost = runPlan({ ...PLAN, durationMs: 1_000, faults });
+    const { checks, metrics } = reportOf(lost, {
+      hypothesis: '',
+      bounds: { failed: 0 },
+      again: '',
+    });
+    expect(checks.filter(({ pass }) => !pass)).toMatchObject([{ check: 'requests not served' }]);
+    expect(metrics.rtoMs).toBeNull();
+  });
+
   it('records who led when, from the start of the load on', () => {
     const lost = record.leaders.filter(({ server }) => server === 0);
     expect(record.leaders.filter(({ atMs }) => atMs === 0).map(({ unit }) => unit)).toEqual([1, 2]);

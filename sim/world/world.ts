@@ -244,6 +244,16 @@ export class World {
     return this.#hosts;
   }
 
+  /**
+   * Whether a host is down, and the network to it is cut too, as in the loss of a zone. Nothing then
+   * resets or refuses a client's connections, so the client must wait for its timeouts.
+   */
+  isUnreachable(id: ServerId): boolean {
+    if (this.host(id).server !== null) return false;
+    const running = this.hosts.filter(({ isRunning }) => isRunning);
+    return running.length > 0 && running.every((other) => this.network.faults(id, other.id).cut);
+  }
+
   /** The server that a disaster promotion has made a new cluster, or null. */
   get successor(): ServerId | null {
     return this.#successor;
@@ -419,7 +429,7 @@ export class World {
    * Creates a host in `zone` with an unused server id, without starting it. Returns its id and
    * addresses.
    */
-  addHost(zone: string): Required<Omit<TopologyServer, 'certName'>> {
+  addHost(zone: string): Required<Omit<TopologyServer, 'certName' | 'formerPeerAddresses'>> {
     const id = 1 + Math.max(...this.#places.map((place) => place.id));
     const place = {
       id,

@@ -29,6 +29,7 @@ export function runPage(report: RunReport): string {
     checksSection(report),
     findingsSection(report),
     metricsSection(report),
+    '<details><summary>Details: milestones, faults, units, money, error budget, rare paths and log</summary>',
     milestonesSection(report),
     faultsSection(report),
     unitsSection(report),
@@ -37,6 +38,7 @@ export function runPage(report: RunReport): string {
     budgetSection(report),
     coverageSection(report),
     logSection(report),
+    '</details>',
     repeatSection(report, again),
   ];
   return documentOf({
