@@ -10,6 +10,13 @@ images:
 resources:
   - namespace.yaml
   - disruption-budget.yaml
+  - priority-class.yaml
   - zones/a
   - zones/b
   - zones/c
+components:
+  # - components/backup
+  # - components/monitoring
+  # - components/network-policy
+  # This one changes the pods of the others, so it comes last.
+  - components/volume-group

@@ -174,7 +174,7 @@ async function composeServices(clone: string): Promise<Record<string, Service>> 
 
 /** Makes the volumes of a pod as a kubelet does: they belong to root, and to the pod's group. */
 function podContainer({ securityContext, volumes, containers }: PodSpec, folder: string) {
-  const { runAsUser, runAsGroup, fsGroup } = securityContext;
+  const { fsGroup } = securityContext;
   const { env, volumeMounts } = containers[0]!;
   const mounts = volumeMounts.map(({ name, mountPath }): Mount => {
     const { source } = emptyFolderAt(mountPath);
@@ -194,7 +194,7 @@ function podContainer({ securityContext, volumes, containers }: PodSpec, folder:
   });
   return {
     command: [...image.Entrypoint, ...image.Cmd],
-    user: `${runAsUser}:${runAsGroup}`,
+    user: image.User,
     env: Object.fromEntries(env.map(({ name, value = '' }) => [name, value])),
     mounts,
   };

@@ -1,9 +1,11 @@
+import { cpSync, readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { beforeAll, describe, expect, test } from 'vitest';
-import { forFile } from '../live/support/defer.ts';
+import { forFile, tempFolder } from '../live/support/defer.ts';
 import { CONTROL_PLANE, type Kubectl, startControlPlane } from './control-plane.ts';
 import { MANIFESTS } from './manifests.ts';
 import { documented } from './page.ts';
-import { POLL, titled, whyMissing } from './tools.ts';
+import { POLL, ROOT, titled, whyMissing } from './tools.ts';
 
 const ZONE_LABEL = 'topology.kubernetes.io/zone';
 /** No server belongs in zone d. */
@@ -11,6 +13,8 @@ const NODES = ['a1', 'a2', 'b1', 'b2', 'c1', 'c2', 'd1'];
 const PODS = ['evenkeel-a-0', 'evenkeel-b-0', 'evenkeel-c-0'] as const;
 const [A, B, C] = PODS;
 const OVER_BUDGET = "would violate the pod's disruption budget";
+
+const PAGE = readFileSync(join(ROOT, 'docs/operate/deploy.md'), 'utf8');
 
 const defer = forFile();
 const whyNot = whyMissing(...CONTROL_PLANE);
@@ -64,6 +68,69 @@ describe.skipIf(whyNot !== null)(titled('Kubernetes with made-up nodes', whyNot)
     await expect.poll(() => budget('expectedPods'), POLL).toBe('2');
     await expect(evict(A)).rejects.toThrow(OVER_BUDGET);
     await kubectl('scale statefulset/evenkeel-c --replicas=1');
+  });
+
+  test('evicts a server while none is ready', async () => {
+    await allRun();
+    for (const pod of PODS) await runs(pod, 'False');
+    await expect.poll(() => budget('currentHealthy'), POLL).toBe('0');
+    await evict(A);
+    await hasStopped(A);
+  });
+
+  test('lets no pod of another workload preempt a server', async () => {
+    await allRun();
+    await kubectl('create priorityclass business --value=1000000');
+    const nodeSelector = { 'kubernetes.io/hostname': await nodeOf(A) };
+    const containers = [{ name: 'batch', image: 'batch', resources: { requests: { cpu: '7' } } }];
+    const metadata = { name: 'batch', namespace: 'default' };
+    const spec = { priorityClassName: 'business', nodeSelector, containers };
+    await kubectl('create --namespace=default --filename=-', {
+      apiVersion: 'v1',
+      kind: 'Pod',
+      metadata,
+      spec,
+    });
+    await expect
+      .poll(() => whyPending('batch --namespace=default'), POLL)
+      .toContain('No preemption victims');
+    expect(await eachOf('pods', '.metadata.deletionTimestamp')).toBe('');
+    await kubectl('delete pod/batch --namespace=default');
+  });
+
+  test('gives a server a new disk after its node is lost', async () => {
+    await allRun();
+    const lost = await nodeOf(C);
+    await kubectl(`cordon ${lost}`);
+    // No kubelet confirms the end of the pod.
+    await kubectl('scale statefulset/evenkeel-c --replicas=0');
+    for (const words of ['--force', 'delete pvc']) {
+      const [line] = new RegExp(`(?<=^kubectl ).*${words}.*`, 'm').exec(PAGE)!;
+      await kubectl(`${line} --timeout=60s`);
+    }
+    await kubectl('scale statefulset/evenkeel-c --replicas=1');
+    await allRun();
+    expect(await nodeOf(C)).not.toBe(lost);
+  });
+
+  test('accepts all components, and fixes no id without the one for volumes', async () => {
+    const folder = tempFolder(defer);
+    cpSync(MANIFESTS, folder, { recursive: true });
+    const file = join(folder, 'kustomization.yaml');
+    const all = readFileSync(file, 'utf8').replaceAll('# - components/', '- components/');
+    // The ServiceMonitor's schema comes with the Prometheus operator, which is not here.
+    writeFileSync(file, all.replace('- components/monitoring', ''));
+    const applied = await kubectl(
+      `apply --dry-run=server --validate=strict --warnings-as-errors --kustomize=${folder}`,
+    );
+    expect(applied).toMatch(/cronjob.*evenkeel-backup.*networkpolicy/s);
+    writeFileSync(
+      file,
+      all.replace('- components/volume-group', '').replace('resources:', '$&\n  - day-close'),
+    );
+    const rendered = await kubectl(`kustomize ${folder}`);
+    expect(rendered).toContain('kind: ServiceMonitor');
+    expect(rendered).not.toMatch(/(runAsUser|runAsGroup|fsGroup):/);
   });
 
   test('restarts a server for a new image only when it is evicted', async () => {

@@ -10,7 +10,7 @@ export interface Probe {
 
 /** These types have only those fields of Kubernetes's that the checks read. */
 export interface PodSpec {
-  readonly securityContext: { runAsUser: number; runAsGroup: number; fsGroup: number };
+  readonly securityContext: { fsGroup: number };
   readonly volumes: { name: string; secret?: { secretName: string; defaultMode: number } }[];
   readonly containers: {
     readonly env: { name: string; value?: string }[];

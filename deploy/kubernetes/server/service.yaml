@@ -6,8 +6,10 @@ metadata:
 spec:
   # Servers must reach each other before any of them can become ready.
   publishNotReadyAddresses: true
+  # A service mesh takes a port named `grpc` or `http` for plaintext, and passes one named `tls-…` through.
   ports:
-    - { name: grpc, port: 7401, targetPort: grpc }
-    - { name: http, port: 7421, targetPort: http }
+    - { name: tls-grpc, port: 7401, targetPort: grpc }
+    - { name: tls-http, port: 7421, targetPort: http }
+    - { name: tls-console, port: 7426, targetPort: console }
     - { name: metrics, port: 7431, targetPort: metrics }
-    - { name: peers, port: 7501, targetPort: peers }
+    - { name: tls-peers, port: 7501, targetPort: peers }

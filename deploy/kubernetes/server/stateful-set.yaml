@@ -11,12 +11,10 @@ spec:
   template:
     spec:
       automountServiceAccountToken: false
+      priorityClassName: evenkeel-server
       terminationGracePeriodSeconds: 30
       securityContext:
         runAsNonRoot: true
-        runAsUser: 1000
-        runAsGroup: 1000
-        fsGroup: 1000
         fsGroupChangePolicy: OnRootMismatch
         seccompProfile:
           type: RuntimeDefault
@@ -47,6 +45,8 @@ spec:
             - { name: EVENKEEL_PEER_LISTEN, value: "0.0.0.0:7501" }
             # The HTTP/JSON API is off without this line, which `init --http` needs too.
             # - { name: EVENKEEL_HTTP_LISTEN, value: "0.0.0.0:7421" }
+            # The console is off without this line, which `init --console` needs too.
+            # - { name: EVENKEEL_CONSOLE_LISTEN, value: "0.0.0.0:7426" }
             # `loan cost` prices these cores, and would otherwise price the whole node.
             - name: CPU_REQUEST
               valueFrom:
@@ -54,6 +54,7 @@ spec:
           ports:
             - { name: grpc, containerPort: 7401 }
             - { name: http, containerPort: 7421 }
+            - { name: console, containerPort: 7426 }
             - { name: metrics, containerPort: 7431 }
             - { name: peers, containerPort: 7501 }
           startupProbe:

@@ -1,0 +1,5 @@
+# docs/operate/deploy.md has the steps that go with this component.
+apiVersion: kustomize.config.k8s.io/v1alpha1
+kind: Component
+resources:
+  - service-monitor.yaml
