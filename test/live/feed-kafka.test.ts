@@ -39,6 +39,15 @@ describe.skipIf(!HAS_KAFKA)(HAS_KAFKA ? 'a feed to Kafka' : NO_KAFKA, { timeout:
     expect([...second.positions.get(1)!.cursor]).toEqual([...transferAt(1, 301n).cursor]);
   });
 
+  it.each(['lz4', 'snappy', 'gzip', 'none'])(
+    'reads back what it wrote with compression=%s',
+    async (codec) => {
+      const target = at(`as-${codec}?compression=${codec}`);
+      await (await open(target)).write([run(1, 1, 30)]);
+      expect(timesOf(await open(target))).toEqual({ 1: 30n });
+    },
+  );
+
   it('loses and doubles nothing wherever a connection breaks in a transaction', async () => {
     const relay = await KafkaRelay.start(onTestFinished, kafka);
     const opener = kafkaTarget(`kafka://${relay.address}/broken?format=protobuf`);
@@ -325,7 +334,7 @@ async function abortOpen(topic: string): Promise<void> {
     retries: 50,
     retryDelay: 20,
   };
-  const producer = new TransactionalProducer(options, topic);
+  const producer = new TransactionalProducer(options, topic, 'zstd');
   onTestFinished(() => producer.close());
   await producer.fence();
 }

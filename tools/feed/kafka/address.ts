@@ -4,6 +4,9 @@ import { percentDecoded } from '../percent-decode.ts';
 export const FORMATS = ['json', 'protobuf'] as const;
 export type MessageFormat = (typeof FORMATS)[number];
 
+const COMPRESSIONS = ['zstd', 'lz4', 'snappy', 'gzip', 'none'] as const;
+export type Compression = (typeof COMPRESSIONS)[number];
+
 const MECHANISMS = ['scram-sha-512', 'scram-sha-256', 'plain', 'oauthbearer'] as const;
 export type SaslMechanism = (typeof MECHANISMS)[number];
 
@@ -15,13 +18,14 @@ const TOPIC_CHARS_MAX = 249 - CURSORS_ENDING.length;
 const PARTITIONS_MAX = 10_000;
 const REPLICAS_MAX = 9;
 const FORM = 'kafka[+tls]://[USER@]HOST:PORT[,HOST:PORT...][/TOPIC][?OPTION=VALUE&...]';
-const OPTIONS = ['format', 'partitions', 'replicas', 'ca', 'cert', 'key', 'sasl'];
+const OPTIONS = ['format', 'compression', 'partitions', 'replicas', 'ca', 'cert', 'key', 'sasl'];
 
 /** The parsed URL of a Kafka target. Null means that the URL doesn't specify the setting. */
 export interface KafkaAddress {
   readonly brokers: readonly string[];
   readonly topic: string | null;
   readonly format: MessageFormat;
+  readonly compression: Compression;
   readonly partitions: number | null;
   readonly replicas: number | null;
   readonly tls: TlsFiles | null;
@@ -58,6 +62,7 @@ export function parseAddress(text: string): KafkaAddress {
     brokers: hosts.split(',').map(checkedBroker),
     topic: topic === '' ? null : checkedTopic(topic),
     format: oneOf(options, 'format', FORMATS) ?? 'json',
+    compression: oneOf(options, 'compression', COMPRESSIONS) ?? 'zstd',
     partitions: countOf(options, 'partitions', PARTITIONS_MAX),
     replicas: countOf(options, 'replicas', REPLICAS_MAX),
     tls,

@@ -57,7 +57,7 @@ export async function openKafka(
   const topics = new TopicAdmin(options);
   // The transactional id is the topic's name, so all feeds that could write to the topic fence each
   // other.
-  const producer = new TransactionalProducer(options, topic);
+  const producer = new TransactionalProducer(options, topic, address.compression);
   try {
     return await takeOver(topics, producer, wanted, address.replicas);
   } catch (error) {

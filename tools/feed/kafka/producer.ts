@@ -6,6 +6,7 @@ import {
   kGetApi,
   Producer,
 } from '@platformatic/kafka';
+import type { Compression } from './address.ts';
 import { type KafkaMessage, requestsOf } from './messages.ts';
 import { retryOnlyRefusals } from './retries.ts';
 
@@ -27,13 +28,13 @@ export interface BatchOffset {
 export class TransactionalProducer {
   readonly #producer: PinnedApiProducer;
 
-  constructor(options: BaseOptions, transactionalId: string) {
+  constructor(options: BaseOptions, transactionalId: string, compression: Compression) {
     this.#producer = new PinnedApiProducer({
       ...options,
       transactionalId,
       idempotent: true,
       timeout: TRANSACTION_MS,
-      compression: 'zstd',
+      compression,
       // The client library's default claims to be producer 0, which a broker refuses once it knows
       // the transactional id.
       producerId: -1n,

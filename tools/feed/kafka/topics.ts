@@ -174,18 +174,22 @@ export class TopicAdmin {
   }
 
   async #create({ name, partitions, configs }: NewTopic, replicas: number): Promise<void> {
-    const all = {
-      // With 3 replicas a commit is on 2 brokers, so one may be down.
-      'min.insync.replicas': replicas >= 3 ? '2' : '1',
-      'unclean.leader.election.enable': 'false',
-      ...configs,
-    };
-    await this.#admin.createTopics({
-      topics: [name],
-      partitions,
-      replicas,
-      configs: Object.entries(all).map(([key, value]) => ({ name: key, value })),
-    });
+    // With 3 replicas a commit is on 2 brokers, so one may be down.
+    const needed = { 'min.insync.replicas': replicas >= 3 ? '2' : '1', ...configs };
+    const create = (all: Readonly<Record<string, string>>) =>
+      this.#admin.createTopics({
+        topics: [name],
+        partitions,
+        replicas,
+        configs: Object.entries(all).map(([key, value]) => ({ name: key, value })),
+      });
+    await create({ 'unclean.leader.election.enable': 'false', ...needed }).catch(
+      (error: unknown) => {
+        // Some managed services refuse this setting with any value. The topic's value is checked later.
+        if (!wasRefused(error, 'POLICY_VIOLATION')) throw error;
+        return create(needed);
+      },
+    );
   }
 
   /**
@@ -202,7 +206,7 @@ export class TopicAdmin {
     let last: KafkaRecord | null = null;
     for (let to = end, window = FIRST_WINDOW_OFFSETS; last === null && to > start; window *= 4n) {
       const from = to - window > start ? to - window : start;
-      for (let offset = from; offset < to; ) {
+      for (let offset = from; offset < to;) {
         const batches = await this.#fetch(topic, partition, offset, isolationLevel);
         const final = batches.at(-1);
         // Treating this as the end could return an older cursor, and so duplicate events.
@@ -258,7 +262,7 @@ export class TopicAdmin {
 }
 
 async function waitFor<T>(what: string, poll: () => Promise<T | null>): Promise<T> {
-  for (let waitedMs = 0; waitedMs < WAIT_MS; ) {
+  for (let waitedMs = 0; waitedMs < WAIT_MS;) {
     const found = await poll();
     if (found !== null) return found;
     const pauseMs = Math.min(waitedMs + 1, POLL_MS_MAX);
