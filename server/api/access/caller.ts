@@ -240,7 +240,10 @@ export class Caller {
     if (!this.#deps.authority.isKnown) return rightsUnknown();
     if (roles.some((role) => this.#rights.roles.has(role))) return null;
     const text = `${this.#name} may not call ${call}: ask an administrator for the role ${roles.join(' or ')}`;
-    return refusal('permission_denied', text);
+    return refusal(
+      'permission_denied',
+      this.#token?.hasGroupsOverage ? `${text}. ${OVERAGE}` : text,
+    );
   }
 }
 
@@ -260,3 +263,6 @@ function nameOf(conn: ConnectionInfo): string {
   if (proof.kind === 'client') return proof.name;
   return proof.kind === 'none' && !conn.isEncrypted && conn.isLoopback ? LOCAL : '';
 }
+
+const OVERAGE =
+  "The token lists no groups, because its holder is in too many: have the identity provider send only this application's groups";

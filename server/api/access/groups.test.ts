@@ -52,6 +52,11 @@ it.each([
   await expect(seenBy(await member('tellers', groups))).rejects.toThrow('PERMISSION_DENIED');
 });
 
+it('says so if the provider has left out too many groups', async () => {
+  const token = await cluster.provider.sign('busy', { _claim_names: { groups: 'src1' } });
+  await expect(seenBy(cluster.connect({ token }))).rejects.toThrow('its holder is in too many');
+});
+
 it('keeps the groups of another provider apart, and reads the claim that is set', async () => {
   const keys = await TokenKeys.open(cluster.path('keys.json'), () => {});
   const tokens = new JwtVerifier(keys, ISSUER, AUDIENCE, {

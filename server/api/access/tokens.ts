@@ -30,6 +30,8 @@ export interface VerifiedToken {
   readonly name: string;
   /** The token's groups as grants name them, such as `group:tellers`. */
   readonly groups: readonly string[];
+  /** Whether the provider has left the groups out, as Entra ID does for a member of over 200. */
+  readonly hasGroupsOverage: boolean;
   /** When the token expires, in ms since 1970, including the tolerance for clock skew. */
   readonly untilMs: number;
   /**
@@ -146,7 +148,18 @@ export class JwtVerifier {
     const untilMs = (payload.exp! + CLOCK_SKEW_SECONDS) * 1_000;
     const name = this.#nameOf(payload);
     const groups = this.#groupsOf(payload);
-    const token = { text, name, groups, untilMs, boundTo: bindingOf(payload), checkedBy };
+    const externalClaims = (payload._claim_names ?? {}) as Readonly<Record<string, unknown>>;
+    const hasGroupsOverage =
+      externalClaims[this.#settings.tokenGroupsClaim ?? 'groups'] !== undefined;
+    const token = {
+      text,
+      name,
+      groups,
+      hasGroupsOverage,
+      untilMs,
+      boundTo: bindingOf(payload),
+      checkedBy,
+    };
     if (this.#cache.size >= TOKEN_CACHE_MAX) this.#cache.delete(this.#cache.keys().next().value!);
     this.#cache.set(text, token);
     return token;

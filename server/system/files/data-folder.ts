@@ -185,7 +185,8 @@ function hasIdentity(path: string): boolean {
 function readIdentity(path: string): Identity {
   const main = parseOrNull(identitySchema, textOf(path, IDENTITY_FILE));
   const identity = readCopy(path) ?? main;
-  if (identity === null) throw foreign(`${join(path, IDENTITY_FILE)} can't be read`);
+  if (identity === null)
+    throw foreign(`${join(path, IDENTITY_FILE)} can't be read`, UNREADABLE_HINT);
   // The copy is written second, so it may lack the notice.
   const superseded = identity.superseded ?? main?.superseded;
   return superseded === undefined ? identity : { ...identity, superseded };
@@ -207,7 +208,7 @@ function textOf(path: string, name: string): string {
     return existsSync(file) ? readFileSync(file, 'utf8') : '';
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code === 'EIO') return '';
-    throw foreign(`${file} can't be read`, error);
+    throw foreign(`${file} can't be read`, UNREADABLE_HINT, error);
   }
 }
 
@@ -258,8 +259,15 @@ function describe(identity: LogIdentity): string {
   return `cluster ${clusterId}, server ${server}, zone ${zone}, format ${formatVersion}`;
 }
 
-function foreign(what: string, cause?: unknown): EvenkeelError {
-  const message = `data_folder_foreign: ${what}; give each server its own folder`;
+const UNREADABLE_HINT =
+  "check the disk and the file's permissions, and replace the disk if it is damaged";
+
+function foreign(
+  what: string,
+  hint = 'give each server its own folder',
+  cause?: unknown,
+): EvenkeelError {
+  const message = `data_folder_foreign: ${what}; ${hint}`;
   return new EvenkeelError('data_folder_foreign', message, { cause });
 }
 
