@@ -47,6 +47,14 @@ export const BUNDLE_README = new URL('ledger/audit/bundle/README.txt', ROOT);
 
 /** The systemd unit that `init` writes for each machine. */
 export const SYSTEMD_UNIT = new URL('deploy/systemd/evenkeel.service', ROOT);
+/** The script that installs a server or a job under systemd. */
+export const INSTALL_SCRIPT = new URL('deploy/systemd/install.sh', ROOT);
+/** The files that `init` writes for the day's runner, the backup and Prometheus. */
+export const DAY_CLOSE_SERVICE = new URL('deploy/systemd/evenkeel-day-close.service', ROOT);
+export const DAY_CLOSE_TIMER = new URL('deploy/systemd/evenkeel-day-close.timer', ROOT);
+export const BACKUP_SERVICE = new URL('deploy/systemd/evenkeel-backup.service', ROOT);
+export const BACKUP_TIMER = new URL('deploy/systemd/evenkeel-backup.timer', ROOT);
+export const ALERT_RULES = new URL('docs/prometheus-rules.yml', ROOT);
 
 /**
  * The Python program with which `bank demo` recomputes interest independently. It is copied into

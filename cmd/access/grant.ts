@@ -65,14 +65,23 @@ export function register(access: Command): void {
   ).action(revokeName);
 }
 
-function grant(name: string, role: string, flags: Flags): Promise<void> {
-  const wanted = { ...parseGrant(name, role, flags), ...limitsOf(flags) };
+function grant(name: string, roles: string, flags: Flags): Promise<void> {
+  const wanted = roles
+    .split(',')
+    .map((role) => ({ ...parseGrant(name, role, flags), ...limitsOf(flags) }));
   return withClient(flags, async (client) => {
+    if (wanted.length > 1 && (await client.grants()).fourEyes)
+      throw new MisuseError(
+        'under four eyes each role is approved by itself: give one role at a time',
+      );
     const existing = await client.ledgers();
-    const { changed } = await client
-      .grant({ ...wanted, ledgers: grantLedgers(flags, existing) })
-      .catch(explainOldServer);
-    await reportRights(client, name, changed, existing, flags);
+    const ledgers = grantLedgers(flags, existing);
+    let isChanged = false;
+    for (const one of wanted) {
+      const { changed } = await client.grant({ ...one, ledgers }).catch(explainOldServer);
+      isChanged ||= changed;
+    }
+    await reportRights(client, name, isChanged, existing, flags);
   });
 }
 

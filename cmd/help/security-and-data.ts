@@ -43,8 +43,8 @@ export const DATA_HELP: Readonly<Record<string, HelpText>> = {
   ],
   'access grant': [
     'give a role to a name',
-    "Give a role to a name. This replaces the name's earlier grant of the same role in the same ledger. A name may have several roles, and no role includes another.",
-    'access grant cert:cards writer --ledger EUR --codes 2000-2999',
+    "Give a role to a name, or several with commas between them. This replaces the name's earlier grant of the same role in the same ledger. A name may have several roles, and no role includes another.",
+    'access grant cert:cards reader,writer --ledger EUR --codes 2000-2999',
     'access grant token:ann auditor',
   ],
   'access revoke': [

@@ -45,6 +45,22 @@ it('writes the three configurations that the manual shows', async () => {
   }
 });
 
+it('writes folders for the jobs, which work wherever they are copied', async () => {
+  await init('new', '--server a=10.0.0.1 --server b=10.0.0.2 --server c=10.0.0.3');
+  const ca = new X509Certificate(read('new/certs/ca.crt'));
+  for (const job of ['backup', 'day-close', 'prometheus']) {
+    const certificate = new X509Certificate(read(`new/jobs/${job}/${job}.crt`));
+    expect([certificate.subject, certificate.verify(ca.publicKey)]).toEqual([`CN=${job}`, true]);
+    expect(read(`new/jobs/${job}/ca.crt`)).toBe(read('new/certs/ca.crt'));
+  }
+  expect(JSON.parse(read('new/jobs/backup/client.json'))).toEqual({
+    servers: ['10.0.0.1:7401', '10.0.0.2:7401', '10.0.0.3:7401'],
+    tls: { caFile: 'ca.crt', certFile: 'backup.crt', keyFile: 'backup.key' },
+  });
+  expect(read('new/jobs/day-close/evenkeel-day-close.timer')).toContain('OnCalendar');
+  expect(read('new/jobs/prometheus/prometheus.yml')).toContain('"10.0.0.3:7431"');
+});
+
 const inZones = (...zones: string[]) =>
   zones.map((zone, i) => `--server ${zone}=10.0.0.${i + 1}`).join(' ');
 

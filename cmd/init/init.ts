@@ -11,10 +11,16 @@ import {
   writeClusterFiles,
 } from '../../tools/init/cluster-files.ts';
 import { configsOf, isIssued, type LayoutFlags, SECRET_FILE } from '../../tools/init/configs.ts';
+import { JOBS_FOLDER } from '../../tools/init/job-files.ts';
 import type { JoinFlags } from '../../tools/init/join.ts';
 import { writeJoiner } from '../../tools/init/join.ts';
 import { survivalText } from '../../tools/init/survival.ts';
-import { CONFIG_DIR, DATA_DIR, systemdUnitFor, UNIT_FILE } from '../../tools/init/systemd-unit.ts';
+import {
+  CONFIG_DIR,
+  DATA_DIR,
+  INSTALL_FILE,
+  systemdUnitFor,
+} from '../../tools/init/systemd-unit.ts';
 import { templateIn } from '../../tools/init/template.ts';
 import { tokenFilesOf } from '../../tools/init/tokens.ts';
 import { capacityText, growthText } from '../../tools/init/units-text.ts';
@@ -140,8 +146,8 @@ function init(folder: string, flags: Flags): void {
   const config = `--config ${join(flags.configDir, CONFIG_FILE)}`;
   const start =
     unit === null
-      ? `evenkeel server ${config}`
-      : `cp ${join(flags.configDir, UNIT_FILE)} /etc/systemd/system && systemctl enable --now evenkeel`;
+      ? `as the user who owns them and ${flags.dataDir}: evenkeel doctor ${config} && evenkeel server ${config}`
+      : `as root: sh ${join(flags.configDir, INSTALL_FILE)}`;
   const urls = configs.flatMap(({ consoleListen, httpListen }) => [
     ...(consoleListen === undefined ? [] : [`\nconsole: https://${consoleListen}/`]),
     ...(httpListen === undefined ? [] : [`\nhttp: https://${httpListen}`]),
@@ -152,13 +158,13 @@ ${survives}
 ${growthText(counts)}
 ${capacity}
 
-1. Copy each server's files to ${flags.configDir} on its machine. Give them and ${flags.dataDir}
-   to the user ${unit === null ? 'that runs it' : 'evenkeel'}, and check as that user: evenkeel doctor ${config}
-2. Run there: ${start}
+1. Copy each server's files to ${flags.configDir} on its machine.
+2. Check and start it there, ${start}
 3. Check the cluster from any machine: EVENKEEL_CLIENT=${clientFile} evenkeel status
 4. That file makes you cert:${flags.administrator.find(isIssued)}, who may grant. Let a program in:
    evenkeel cert client cards --dir ${certsFolder}
    evenkeel access grant cert:cards writer
+5. ${join(folder, JOBS_FOLDER)} has the files for the backup, the day's runner and Prometheus.
 Keep ${join(certsFolder, 'ca.key')} and a copy of ${SECRET_FILE} where no server is, and show them to nobody.`);
 }
 

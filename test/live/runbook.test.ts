@@ -1,19 +1,25 @@
 import { spawnSync } from 'node:child_process';
-import { chmodSync, mkdirSync, readdirSync } from 'node:fs';
+import { chmodSync, mkdirSync, readdirSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { expect, onTestFinished, test } from 'vitest';
 import { SYSTEMD_UNIT } from '../../package/files.ts';
+import { Command } from './support/command.ts';
 import { tempFolder } from './support/defer.ts';
 import { bootMachine, mayOverlay, openOffice, type Shell, stepsOf } from './support/machines.ts';
-import { connectMachines, MACHINES, mayIsolate } from './support/networks.ts';
+import { connectMachines, MACHINES, mayIsolate, on } from './support/networks.ts';
+import { HAS_PROMETHEUS } from './support/prometheus.ts';
 
 const SOON = { timeout: 60_000, interval: 200 };
 
-test('the runbooks for three machines and for a lost disk work line by line', async ({ skip }) => {
+type Type = (shell: Shell, lines: readonly string[]) => Promise<void>;
+
+test('the runbooks for three machines, a new address and a lost disk work line by line', async ({
+  skip,
+}) => {
   skip(
-    !mayIsolate() || !mayOverlay(),
-    'it needs root, overlayfs, ip, curl, useradd and util-linux',
+    !mayIsolate() || !mayOverlay() || !HAS_PROMETHEUS,
+    'it needs root, overlayfs, ip, curl, prometheus, useradd and util-linux',
   );
   connectMachines();
   const root = tempFolder(onTestFinished);
@@ -43,6 +49,8 @@ test('the runbooks for three machines and for a lost disk work line by line', as
   expect(transcript.match(/^ok$/gm), transcript).toHaveLength(3);
   expect(transcript).toContain('created, 0.01');
 
+  await prepareProduction(root, office, servers[2]!, type);
+
   const doctor = 'runuser -u evenkeel -- evenkeel doctor --config /etc/evenkeel/config.json';
   const { code, said } = await servers[0]!(doctor);
   expect(code, said).toBe(0);
@@ -64,13 +72,77 @@ test('the runbooks for three machines and for a lost disk work line by line', as
   await type(office, ['ip link set hz2-2 up', 'ip link set sh1-3 up']);
   await expect.poll(() => ask('/readyz'), SOON).toBe('ok\n200');
 
+  await moveSecondServer(office, servers, type);
   await replaceThirdDisk(office, servers, type);
-}, 480_000);
+}, 600_000);
+
+async function prepareProduction(
+  root: string,
+  office: Shell,
+  far: Shell,
+  type: Type,
+): Promise<void> {
+  const firstDay = new Date().toISOString().slice(0, 10);
+  const terms = [{ product: 1, from: firstDay, rate: '8.25%', dayCount: 'ACT/360' }];
+  const bank = { name: 'minibank', ledger: 7_001, scale: 2, currency: 'CNY', timeZone: 'UTC' };
+  writeFileSync(join(root, 'bank.json'), JSON.stringify({ ...bank, firstDay, terms }));
+  const steps = stepsOf('deploy.md', 'Before production');
+  for (const { isOnServers, lines } of steps.slice(0, -1))
+    await type(isOnServers ? far : office, lines);
+  expect((await office('evenkeel status')).said).toMatch(/^last backup: .* ago$/m);
+
+  const [prometheus] = steps.at(-1)!.lines;
+  new Command(onTestFinished, prometheus!.split(' '), {}, root, on('office'));
+  const scraped = async () =>
+    (await office("curl -s 'http://127.0.0.1:9090/api/v1/query?query=sum(up)'")).said;
+  await expect.poll(scraped, SOON).toMatch(/"value":\[[\d.]+,"3"]/);
+
+  const first = stepsOf('deploy.md', 'Three machines').slice(0, 3);
+  const commands = first.map(({ isOnServers, lines }) => lines.length * (isOnServers ? 3 : 1));
+  expect(commands.reduce((a, b) => a + b) + steps.flatMap(({ lines }) => lines).length).toBe(25);
+}
+
+/** The machine loses its address, and its server follows while the other two keep running. */
+async function moveSecondServer(
+  office: Shell,
+  servers: readonly Shell[],
+  type: Type,
+): Promise<void> {
+  const [first, second, third] = servers as [Shell, Shell, Shell];
+  await type(second, [
+    'ip address flush dev eth0',
+    'ip address add 10.0.1.9/24 dev eth0',
+    'ip route add default via 10.0.1.254',
+  ]);
+  const move = 'evenkeel member set-address 2 10.0.1.9 --config retail/*/config.json';
+  expect((await office(move)).said).toContain('cert renew');
+  await type(office, ['evenkeel cert renew retail/hz2-2/server.crt --host 10.0.1.9']);
+  // Nothing is recorded while the server is not there.
+  expect((await office(`${move} --timeout 2`)).said).toContain('server_silent');
+  expect((await office('evenkeel member list')).said).not.toContain('10.0.1.9');
+  const copy = 'scp retail/hz2-2/config.json retail/hz2-2/server.* root@10.0.1.1:/etc/evenkeel';
+  await type(office, [copy]);
+  const moved = office(move);
+  await type(second, ['systemctl stop evenkeel', 'systemctl start evenkeel']);
+  expect(await moved).toMatchObject({
+    code: 0,
+    said: expect.stringContaining('is at 10.0.1.9:7401'),
+  });
+  await type(office, ['evenkeel status']);
+
+  // A peer that restarts with the old address in its configuration forms a quorum with the moved server.
+  await type(third, ['systemctl stop evenkeel']);
+  await type(first, ['systemctl stop evenkeel', 'systemctl start evenkeel']);
+  await expect.poll(async () => (await office('evenkeel access list')).code, SOON).toBe(0);
+  await type(office, ['evenkeel access grant cert:cards reader --ledger minibank']);
+  await type(third, ['systemctl start evenkeel']);
+  await expect.poll(async () => (await office('evenkeel status')).code, SOON).toBe(0);
+}
 
 async function replaceThirdDisk(
   office: Shell,
   [first, second, third]: readonly Shell[],
-  type: (shell: Shell, lines: readonly string[]) => Promise<void>,
+  type: Type,
 ): Promise<void> {
   await type(office, [
     'evenkeel cert client bob --dir retail/certs',
@@ -125,7 +197,12 @@ test('systemd finds no fault in the units', ({ skip }) => {
   const folder = dirname(fileURLToPath(SYSTEMD_UNIT));
   const { error, status, stdout, stderr } = spawnSync(
     'systemd-analyze',
-    ['verify', ...readdirSync(folder).map((name) => join(folder, name))],
+    [
+      'verify',
+      ...readdirSync(folder)
+        .filter((name) => name !== 'install.sh')
+        .map((name) => join(folder, name)),
+    ],
     { encoding: 'utf8' },
   );
   skip(error !== undefined, 'the command systemd-analyze is missing');

@@ -1,13 +1,15 @@
 import { copyFileSync, mkdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { hostAndPort } from '../../client/connection/address.ts';
+import { INSTALL_SCRIPT } from '../../package/files.ts';
 import type { ConfigInput } from '../../server/system/config/schema.ts';
 import { writeAtomic, writeAtomicText } from '../../server/system/files/atomic-file.ts';
 import { issueCa, issueClient, issueServer } from '../../server/system/tls/issue.ts';
 import { certNameOf, tlsFilesIn } from '../../server/system/tls/names.ts';
 import { writePair } from '../../server/system/tls/pem.ts';
 import { isIssued, type LayoutFlags, SECRET_FILE, SERVER_PAIR } from './configs.ts';
-import { systemdUnitFor, UNIT_FILE } from './systemd-unit.ts';
+import { JOBS_FOLDER, writeJobFiles } from './job-files.ts';
+import { INSTALL_FILE, systemdUnitFor, UNIT_FILE } from './systemd-unit.ts';
 import { tokenFilesOf } from './tokens.ts';
 
 export const CONFIG_FILE = 'config.json';
@@ -37,7 +39,7 @@ export function namesOf(
 }
 
 /**
- * Writes a new cluster's CA and certificates, and a folder of files for each server. On failure,
+ * Writes a new cluster's CA and certificates, and a folder of files for each server and job. On failure,
  * removes the folders that it has created.
  */
 export function writeClusterFiles(
@@ -65,12 +67,17 @@ export function writeClusterFiles(
       made.push(folder);
       writeAtomic(folder, CONFIG_FILE, configs[i]);
       writeAtomicText(folder, SECRET_FILE, secret, 0o600);
-      if (unit !== null) writeAtomicText(folder, UNIT_FILE, unit);
+      if (unit !== null) {
+        writeAtomicText(folder, UNIT_FILE, unit);
+        copyFileSync(INSTALL_SCRIPT, join(folder, INSTALL_FILE));
+      }
       for (const [name, text] of tokenFiles) writeAtomicText(folder, name, text);
       const files = tlsFilesIn(folder, SERVER_PAIR);
       writePair(issueServer(ca, namesOf({ id, address }, flags.host)), files);
       copyFileSync(caFiles.certFile, files.caFile);
     }
+    made.push(join(root, JOBS_FOLDER));
+    writeJobFiles(join(root, JOBS_FOLDER), configs, ca);
     writeAtomic(root, CLIENT_FILE, {
       servers: servers.map(({ address }) => address),
       tls: tlsFilesIn(CERTS_FOLDER, administrators[0]!),

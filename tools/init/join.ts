@@ -1,4 +1,4 @@
-import { copyFileSync, existsSync, mkdirSync, readFileSync, rmSync } from 'node:fs';
+import { copyFileSync, existsSync, mkdirSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { basename, dirname, join, resolve } from 'node:path';
 import { hostAndPort } from '../../client/connection/address.ts';
 import { SERVER_ID_MAX } from '../../consensus/types.ts';
@@ -8,6 +8,7 @@ import type { ConfigInput } from '../../server/system/config/schema.ts';
 import { certNameOf as certNameOfRow } from '../../server/system/config/servers.ts';
 import { writeAtomic, writeAtomicText } from '../../server/system/files/atomic-file.ts';
 import { readJsonFile } from '../../server/system/text/text-file.ts';
+import { hostsOf } from '../../server/system/tls/certificate.ts';
 import { issueServer } from '../../server/system/tls/issue.ts';
 import { certNameOf, tlsFilesIn } from '../../server/system/tls/names.ts';
 import { readCertificates, readPair, writePair } from '../../server/system/tls/pem.ts';
@@ -21,7 +22,7 @@ import {
   SERVER_PAIR,
   type ServiceFlags,
 } from './configs.ts';
-import { CONFIG_DIR, UNIT_FILE } from './systemd-unit.ts';
+import { CONFIG_DIR, INSTALL_FILE, UNIT_FILE } from './systemd-unit.ts';
 import type { ServerTemplate } from './template.ts';
 import { TOKEN_FILES, tokenFilesOf, tokenSettingsOf } from './tokens.ts';
 
@@ -62,8 +63,8 @@ export async function writeJoiner(
   const tokenFiles = tokenFilesOf(flags);
   mkdirSync(folder);
   try {
-    for (const file of [secret, UNIT_FILE, ...Object.values(TOKEN_FILES)].filter((one) =>
-      existsSync(join(model.folder, one)),
+    for (const file of [secret, UNIT_FILE, INSTALL_FILE, ...Object.values(TOKEN_FILES)].filter(
+      (one) => existsSync(join(model.folder, one)),
     ))
       copyFileSync(join(model.folder, file), join(folder, file));
     for (const [name, text] of tokenFiles) writeAtomicText(folder, name, text);
@@ -99,7 +100,13 @@ async function sharedNamesOf({ folder, config }: ServerTemplate): Promise<string
     const at = names.findIndex((name) => isSameHost(name, own));
     if (at >= 0) names.splice(at, 1);
   }
-  return names;
+  // A name that no other server has, such as this one's former address, is not a shared one.
+  const others = readdirSync(dirname(folder))
+    .map((name) => tlsFilesIn(join(dirname(folder), name), SERVER_PAIR).certFile)
+    .filter((file) => file !== certFile && existsSync(file));
+  if (others.length === 0) return names;
+  const hosts = (await Promise.all(others.map(readCertificates))).flatMap(([one]) => hostsOf(one));
+  return names.filter((name) => hosts.some((host) => isSameHost(name, host)));
 }
 
 /**

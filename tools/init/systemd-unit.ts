@@ -2,6 +2,7 @@ import { readFileSync } from 'node:fs';
 import { SYSTEMD_UNIT } from '../../package/files.ts';
 
 export const UNIT_FILE = 'evenkeel.service';
+export const INSTALL_FILE = 'install.sh';
 export const CONFIG_DIR = '/etc/evenkeel';
 export const DATA_DIR = '/var/lib/evenkeel';
 

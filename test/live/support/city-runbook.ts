@@ -13,8 +13,7 @@ export const KILL = ['kill -9 "$(cat /run/server.pid)"', 'systemctl stop evenkee
 const linesOf = (page: string, heading: string): string[][] =>
   stepsOf(page, heading).map(({ lines }) => lines);
 
-const installing = (): string[] =>
-  linesOf('deploy.md', 'Three machines')[1]!.filter((line) => !line.includes('doctor'));
+const installing = (): string[] => linesOf('deploy.md', 'Three machines')[1]!;
 
 /**
  * Follows the manual on three machines, from their deployment to the way back after a promotion.
@@ -87,8 +86,7 @@ export class CityRunbook {
     const [fetch, , add, check] = linesOf('city-loss.md', 'The way back');
     await this.typeNear(['rm -rf /etc/evenkeel /var/lib/evenkeel']);
     await this.type(this.office, fetch!);
-    // The machines share their processes, so the user that the first line adds can't be removed.
-    await this.typeNear(installing().slice(1));
+    await this.typeNear(installing());
     await this.type(this.office, add!);
     const status = await this.type(this.office, ['evenkeel status']);
     const epoch = /^horizon: .*\(epoch (\d+)\)/m.exec(status)?.[1];

@@ -21,6 +21,7 @@ NODE_COMPILE_CACHE=/run/cache exec node /run/checkout/cmd/main.ts "$@"
 END
 
 # This starts the installed unit's command, as its user and with its mask for new files, and stops it.
+# A job runs once, in the foreground, and a timer never fires.
 cat >/run/bin/systemctl <<'END'
 #!/bin/sh
 set -eu
@@ -31,6 +32,15 @@ case "$*" in
     while runs; do sleep 0.1; done
     exit ;;
   'start evenkeel' | 'enable --now evenkeel') if runs; then exit; fi ;;
+  daemon-reload) exit ;;
+  'enable --now '*.timer) exec test -e "/etc/systemd/system/$3" ;;
+  'start '*.service)
+    setting() { sed -n "s/^$1=//p" "/etc/systemd/system/$job"; }
+    job=$2
+    set -a
+    eval "$(setting Environment)"
+    for file in $(setting EnvironmentFile); do . "$file"; done
+    eval "exec setpriv --reuid evenkeel --regid evenkeel --init-groups $(setting ExecStart)" ;;
   *) exit 1 ;;
 esac
 unit=$(cat /etc/systemd/system/evenkeel.service)

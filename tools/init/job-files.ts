@@ -1,0 +1,63 @@
+import { mkdirSync, readFileSync } from 'node:fs';
+import { basename, join } from 'node:path';
+import {
+  ALERT_RULES,
+  BACKUP_SERVICE,
+  BACKUP_TIMER,
+  DAY_CLOSE_SERVICE,
+  DAY_CLOSE_TIMER,
+  INSTALL_SCRIPT,
+} from '../../package/files.ts';
+import type { ConfigInput } from '../../server/system/config/schema.ts';
+import { writeAtomic, writeAtomicText } from '../../server/system/files/atomic-file.ts';
+import type { CertPair } from '../../server/system/tls/certificate.ts';
+import { issueClient } from '../../server/system/tls/issue.ts';
+import { tlsFilesIn } from '../../server/system/tls/names.ts';
+import { pemOf, writePair } from '../../server/system/tls/pem.ts';
+
+export const JOBS_FOLDER = 'jobs';
+
+/** The files of the package that each job needs, by the name in the job's certificate. */
+const SHIPPED_FILES = {
+  'day-close': [DAY_CLOSE_SERVICE, DAY_CLOSE_TIMER, INSTALL_SCRIPT],
+  backup: [BACKUP_SERVICE, BACKUP_TIMER, INSTALL_SCRIPT],
+  prometheus: [ALERT_RULES],
+};
+
+const BACKUP_ENV = `# Where the backup goes: a folder below /var/backups/evenkeel, or s3://BUCKET/PREFIX.
+TARGET=
+# For a bucket, also set AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY, and AWS_REGION or AWS_ENDPOINT_URL.
+`;
+
+/**
+ * Writes a folder each for the day's runner, the backup and Prometheus, with a certificate and all
+ * else that the job needs. Paths within a folder are relative, so that it can be copied anywhere.
+ */
+export function writeJobFiles(parent: string, configs: readonly ConfigInput[], ca: CertPair): void {
+  const servers = configs[0]!.servers.map(({ address }) => address);
+  for (const [name, shipped] of Object.entries(SHIPPED_FILES)) {
+    const folder = join(parent, name);
+    mkdirSync(folder, { recursive: true });
+    writePair(issueClient(ca, name), tlsFilesIn(folder, name));
+    writeAtomicText(folder, 'ca.crt', pemOf(ca).cert);
+    for (const file of shipped)
+      writeAtomicText(folder, basename(file.pathname), readFileSync(file, 'utf8'));
+    if (name === 'prometheus') writeAtomicText(folder, 'prometheus.yml', prometheusConfig(configs));
+    else writeAtomic(folder, 'client.json', { servers, tls: tlsFilesIn('.', name) });
+  }
+  writeAtomicText(join(parent, 'backup'), 'backup.env', BACKUP_ENV, 0o600);
+}
+
+function prometheusConfig(configs: readonly ConfigInput[]): string {
+  return `rule_files: [prometheus-rules.yml]
+scrape_configs:
+  - job_name: evenkeel
+    scrape_interval: 10s
+    scheme: https
+    tls_config: { ca_file: ca.crt, cert_file: prometheus.crt, key_file: prometheus.key }
+    static_configs:
+      - targets: ${JSON.stringify(configs.map(({ metricsListen }) => metricsListen))}
+        # Name the cluster as you like, but differently from every other.
+        labels: { cluster: "${configs[0]!.clusterId.slice(0, 8)}" }
+`;
+}
