@@ -128,7 +128,10 @@ async function moveSecondServer(
     code: 0,
     said: expect.stringContaining('is at 10.0.1.9:7401'),
   });
-  await type(office, ['evenkeel status']);
+  await type(office, [
+    'evenkeel status',
+    'grep -q 10.0.1.9:7431 retail/jobs/prometheus/prometheus.yml',
+  ]);
 
   // A peer that restarts with the old address in its configuration forms a quorum with the moved server.
   await type(third, ['systemctl stop evenkeel']);

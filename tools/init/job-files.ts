@@ -16,6 +16,12 @@ import { tlsFilesIn } from '../../server/system/tls/names.ts';
 import { pemOf, writePair } from '../../server/system/tls/pem.ts';
 
 export const JOBS_FOLDER = 'jobs';
+/** The jobs' files that list the servers, by their paths in the folder of `init`. */
+export const JOB_FILES_WITH_ADDRESSES = [
+  'day-close/client.json',
+  'backup/client.json',
+  'prometheus/prometheus.yml',
+].map((file) => join(JOBS_FOLDER, file));
 
 /** The files of the package that each job needs, by the name in the job's certificate. */
 const SHIPPED_FILES = {
