@@ -2,7 +2,7 @@
 // fault, and end after the cure. Where a fault needs a defect of the product or days of waiting, one
 // sample of a real scrape is altered instead.
 import { once } from 'node:events';
-import { renameSync, writeFileSync } from 'node:fs';
+import { renameSync, statfsSync, writeFileSync } from 'node:fs';
 import { type AddressInfo, createServer, connect as dial } from 'node:net';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -272,7 +272,10 @@ describe('with a job for each server', () => {
     'all disks are full',
     ['DiskFull', 'UnitStandsStill', 'ServerAiling', 'FillsUp'],
     async () => {
-      const full = { ...cluster.server(1).plan.config.limits, diskReserveBytes: 2 ** 40 };
+      // More than half of the reserve is free, so that the restarted servers can still elect leaders.
+      const { bavail, bsize } = statfsSync(folder);
+      const diskReserveBytes = Math.floor(1.5 * bavail * bsize);
+      const full = { ...cluster.server(1).plan.config.limits, diskReserveBytes };
       const [undo, end] = [await reconfigure([1, 2, 3], { limits: full }), repeatedly(pay)];
       return () => Promise.all([undo(), end()]);
     },
