@@ -30,10 +30,12 @@ describe('the address of a Kafka target', () => {
   });
 
   it('can set every option', () => {
-    const options = 'format=protobuf&partitions=48&replicas=4&ca=/a%20b+c&cert=c&key=k&sasl=PLAIN';
+    const options =
+      'format=protobuf&compression=gzip&partitions=48&replicas=4&ca=/a%20b+c&cert=c&key=k&sasl=PLAIN';
     expect(parseAddress(`kafka+tls://a%40bank@b-1.x:1,[::1]:2/core.moves?${options}`)).toEqual({
       brokers: ['b-1.x:1', '[::1]:2'],
       topic: 'core.moves',
+      compression: 'gzip',
       format: 'protobuf',
       partitions: 48,
       replicas: 4,
