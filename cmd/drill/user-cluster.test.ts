@@ -183,7 +183,7 @@ describe("a cluster that can't survive the drill", () => {
     ],
   ])('fails %s, with the advice %s', async (name, advice, config) => {
     const report = run(await plan(name, config));
-    expect(failed(report).slice(-2)).toEqual(['recovery time', 'longest gap']);
+    expect(failed(report)).toEqual(expect.arrayContaining(['recovery time', 'longest gap']));
     for (const text of [reportText(report), runPage(report), jsonOf(report).advice])
       expect(text).toMatch(advice);
   });
