@@ -3,6 +3,7 @@ import { shortLine } from '../../server/system/text/plain-text.ts';
 import { TrustedCas, untrustedProblem } from '../../server/system/tls/authorities.ts';
 import {
   allowsUse,
+  altNamesText,
   type CertChain,
   KeyUse,
   quoted,
@@ -54,7 +55,7 @@ function summaryOf(certificate: X509Certificate) {
   const oneLine = (name: string | undefined) => (name ?? '').replaceAll('\n', ', ');
   return {
     subject: oneLine(certificate.subject),
-    names: certificate.subjectAltName?.split(', ') ?? [],
+    names: altNamesText(certificate)?.split(', ') ?? [],
     goodFor: rolesOf(certificate),
     caller: callerOf(certificate),
     issuer: oneLine(certificate.issuer),
@@ -79,7 +80,7 @@ function callerOf(certificate: X509Certificate): string | null {
 function rolesOf(certificate: X509Certificate): string[] {
   if (certificate.ca) return ['ca'];
   if (!allowsUse(certificate, KeyUse.client)) return [];
-  const hasName = /(^|, )(DNS|IP Address):[^*]/.test(certificate.subjectAltName ?? '');
+  const hasName = /(^|, )(DNS|IP Address):[^*]/.test(altNamesText(certificate) ?? '');
   return [
     ...(hasName && allowsUse(certificate, KeyUse.server) ? ['server'] : []),
     ...(callerOf(certificate) !== null ? ['client'] : []),

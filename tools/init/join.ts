@@ -92,8 +92,7 @@ export async function writeJoiner(
 async function sharedNamesOf({ folder, config }: ServerTemplate): Promise<string[]> {
   const { certFile } = tlsFilesIn(folder, SERVER_PAIR);
   if (!existsSync(certFile)) return [];
-  const [{ subjectAltName = '' }] = await readCertificates(certFile);
-  const names = [...subjectAltName.matchAll(/(?:DNS|IP Address):([^,]+)/g)].map((one) => one[1]!);
+  const names = hostsOf((await readCertificates(certFile))[0]);
   const row = config.servers.find(({ id }) => id === config.server)!;
   // A manually renewed certificate may list its names in any order.
   for (const own of [certNameOfRow(row), hostAndPort(row.address).host]) {

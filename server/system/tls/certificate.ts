@@ -40,11 +40,23 @@ export function hasAltName(certificate: X509Certificate, name: string): boolean 
 }
 
 /**
+ * Returns all subject alternative names as one text, or undefined if there are none or they are malformed.
+ * Node throws for malformed ones, which anybody who reaches a port can present.
+ */
+export function altNamesText(certificate: X509Certificate): string | undefined {
+  try {
+    return certificate.subjectAltName;
+  } catch {
+    return undefined;
+  }
+}
+
+/**
  * Returns the subject alternative names of one kind, such as 'DNS:'. Splitting at commas is safe,
  * because Node quotes and escapes values that contain one.
  */
-export function altNames({ subjectAltName }: X509Certificate, kind: string): string[] {
-  const all = subjectAltName?.split(', ') ?? [];
+export function altNames(certificate: X509Certificate, kind: string): string[] {
+  const all = altNamesText(certificate)?.split(', ') ?? [];
   return all.filter((one) => one.startsWith(kind)).map((one) => one.slice(kind.length));
 }
 
@@ -75,8 +87,8 @@ export function timeText(ms: number): string {
  */
 export function serverProblem(certificate: X509Certificate, certName: string): string | null {
   if (!hasAltName(certificate, certName)) {
-    const { subjectAltName } = certificate;
-    const has = subjectAltName === undefined ? 'none' : quoted(subjectAltName);
+    const names = altNamesText(certificate);
+    const has = names === undefined ? 'none' : quoted(names);
     return `does not have the name ${certName} among its subject alternative names (${has}), and wildcards and common names don't count: issue one with that name, or correct certName`;
   }
   if (allowsUse(certificate, KeyUse.server) && allowsUse(certificate, KeyUse.client)) return null;
