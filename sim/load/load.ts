@@ -338,7 +338,8 @@ function surgeOf({ load: { surge }, seed, durationMs }: RunPlan): Arrivals | nul
 
 /**
  * Returns the servers in the order in which a client in `zone` tries them: its own zone, its city,
- * then the rest. Each group is rotated by `client`, to spread the clients over the servers.
+ * then the rest. Each server of a silent zone costs a timeout, so those of its own zone alternate with others.
+ * Each group is rotated by `client`, to spread the clients over the servers.
  */
 export function nearestFirst(
   topology: Pick<World['topology'], 'zones' | 'servers'>,
@@ -346,16 +347,19 @@ export function nearestFirst(
   client: number,
 ): ServerId[] {
   const own = topology.zones[zone]!;
-  const near = [
+  const groups = [
     topology.servers.filter((server) => server.zone === own.name),
     topology.servers.filter(
       (server) => server.zone !== own.name && cityOf(server.zone, topology.zones) === own.city,
     ),
     topology.servers.filter((server) => cityOf(server.zone, topology.zones) !== own.city),
   ];
-  return near.flatMap((servers) =>
+  const [inZone = [], ...others] = groups.map((servers) =>
     servers.map((_, i) => servers[(i + client) % servers.length]!.id),
   );
+  const outside = others.flat();
+  const alternating = inZone.flatMap((id, i) => [id, ...outside.slice(i, i + 1)]);
+  return [...alternating, ...outside.slice(inZone.length)];
 }
 
 /**
