@@ -12,7 +12,7 @@ import { User } from './user.ts';
 test('the packed command and client install, run a cluster, and book', async () => {
   const { tarball, client } = release(tempFolder(onTestFinished));
   const user = new User();
-  await user.gets({ node: '24' });
+  await user.gets({ node: '26' });
   await user.runs(`npm install ${tarball} ${client}`);
   const evenkeel = 'node_modules/.bin/evenkeel';
   expect(await user.runs(`${evenkeel} --version`)).toBe(`${manifest.version}\n`);
