@@ -250,6 +250,8 @@ describe('with a job for each server', () => {
     'the far line is slow, and a near server is down',
     ['RoundTripSlow', 'TransfersSlow'],
     async () => {
+      // The rule compares with the last day's round trips, and a day is 20 s here.
+      await sleep(20_000);
       await cluster.addLinks([{ from: 3, to: '*', bothWays: true, delayMs: 250 }]);
       const [restart, end] = [stop(2), repeatedly(() => pay(2))];
       return () => cluster.addLinks([]).then(restart).then(end);
