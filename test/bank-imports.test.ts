@@ -5,10 +5,16 @@ import {
   creditAsOf,
   Deposit,
   depositStandingOf,
+  draw,
   importAccounts,
+  Loan,
+  LoanImport,
+  listPositions,
+  openInstalmentLoan,
   overdraftOf,
   readStatement,
   resolveNames,
+  standingOf,
 } from '../bank/index.ts';
 import { id } from '../client/index.ts';
 import { commandsOn } from './bank-commands.ts';
@@ -261,5 +267,65 @@ describe('deposits', () => {
       async (party) => (await bank.deposit(party)).closing!.penalty,
     );
     expect(await Promise.all(penalties)).toEqual([0n, 1_00n, 21_00n, 31_00n]);
+  });
+});
+
+describe('loans', () => {
+  const HEADER =
+    'borrower,principal,next_due,count,arrears,arrears_interest,arrears_since,fees,accrued';
+
+  it('without principal bring the interest and fees that they still owe', async () => {
+    const bank = await bankOf();
+    await bank.imported(
+      'loan',
+      '--product 1',
+      HEADER,
+      '1,0,2024-01-25,1,30.00,30.00,2024-01-10,5.00,0',
+      '2,0,2024-01-25,1,0,0,,0,12.00',
+    );
+    const loans = await Promise.all([1n, 2n].map((party) => Loan.load(bank.institution, party, 1)));
+    const debts = () => Promise.all(loans.map(async (loan) => (await standingOf(loan)).owed));
+    expect(await debts()).toEqual([35_00n, 12_00n]);
+    expect((await standingOf(loans[0]!)).daysPastDue).toBe(10);
+
+    for (const loan of loans)
+      await bank.pay(bank.institution.own('cash'), loan.account('current'), 100_00n);
+    await bank.liveThrough(26);
+    expect(await debts()).toEqual([0n, 0n]);
+    const balances = await Promise.all(loans.map((loan) => bank.balance(loan.account('current'))));
+    expect(balances).toEqual([65_00n, 88_00n]);
+  });
+
+  it('come from a month-end report with a balloon that has fallen due', async () => {
+    const old = await newBank();
+    const { party, accountId } = await old.customer(0n);
+    const terms = { party, number: 1, product: 1, count: 2, every: 2, step: 'days' } as const;
+    const { loan } = await openInstalmentLoan(old.institution, {
+      ...terms,
+      principal: 1_000_00n,
+      balloon: 500_00n,
+    });
+    await draw(loan, { id: id(), amount: 1_000_00n });
+    await old.pay(accountId, old.institution.own('cash'), 1_000_00n);
+    await old.liveThrough(5);
+    const { positions } = await listPositions(old.institution, { day: FIRST + 5 });
+    const { forImport } = positions.find(({ kind }) => kind === 'instalment_loan')!;
+
+    const next = await bankOf([TERMS], '2024-01-07');
+    await (await LoanImport.against(next.institution, MIGRATION.code)).book([forImport]);
+    const imported = await standingOf(await Loan.load(next.institution, party, 1));
+    const { owed, due, daysPastDue } = await standingOf(loan);
+    expect(imported).toMatchObject({ owed, due, daysPastDue });
+  });
+
+  it('that owe nothing are refused', async () => {
+    const bank = await bankOf();
+    const { code, text } = await bank.importing(
+      'loan',
+      '--product 1',
+      HEADER,
+      '1,0,2024-01-25,1,0,0,,0,0',
+    );
+    expect([code, text]).toEqual([2, expect.stringContaining('principal')]);
   });
 });

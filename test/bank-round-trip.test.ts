@@ -181,23 +181,17 @@ function beyondRounding(found: readonly Position[], expected: readonly Position[
 
 /**
  * Lists the customers whose money less debts differs by more than one day on other terms explains,
- * which is 0.1% of their loans. The `exported` instalment loans without principal are not imported,
- * so their charges are missing from `found`.
+ * which is 0.1% of their loans.
  */
-function otherNetWorths(
-  found: readonly Position[],
-  expected: readonly Position[],
-  exported: readonly Position[],
-): string[] {
+function otherNetWorths(found: readonly Position[], expected: readonly Position[]): string[] {
   const isLoan = ({ kind }: Position) => kind === 'credit_line' || kind === 'instalment_loan';
   const worthOf = (one: Position) => {
     const charges = one.interestDue + one.accrued + one.fees;
     if (one.kind === 'deposit') return one.balance + one.accrued;
     return (isLoan(one) ? -one.balance : one.balance) - charges;
   };
-  const leftOut = exported.filter((one) => one.kind === 'instalment_loan' && one.balance === 0n);
   return [...Map.groupBy(expected, ({ party }) => party)].flatMap(([party, was]) => {
-    const is = [...found, ...leftOut].filter((one) => one.party === party);
+    const is = found.filter((one) => one.party === party);
     const cents = sum(is.map(worthOf)) - sum(was.map(worthOf));
     const most =
       ROUNDING_CENTS + Number(sum(was.filter(isLoan).map(({ balance }) => balance))) / 1_000;
@@ -275,7 +269,7 @@ it.each([
       expect.soft(found.close.map(nameOf)).toEqual(expected.close.map(nameOf));
       expect.soft(beyondRounding(found.close, expected.close)).toEqual([]);
       if (later === day + 1)
-        expect.soft(otherNetWorths(found.differing, expected.differing, exported)).toEqual([]);
+        expect.soft(otherNetWorths(found.differing, expected.differing)).toEqual([]);
       expect((await checkDay(target, later)).wrong).toEqual([]);
     }
     expect(figuresOf(await reportOf(source, day))).toEqual(figuresOf(exported));

@@ -34,7 +34,7 @@ import { needVersion, needVersion2 } from '../institution/version.ts';
 import { exactOf } from '../interest/accrued.ts';
 import { dueDay, isDueOn } from '../interest/periods.ts';
 import { createMemoAccounts } from '../loans/claim.ts';
-import { assertNumber, Loan } from '../loans/loan.ts';
+import { assertAmount, assertNumber, Loan } from '../loans/loan.ts';
 import { ownAccountsOf } from '../loans/open.ts';
 import { dataRecord } from '../loans/order.ts';
 import { type LoanVersion, sendRecord } from '../loans/version.ts';
@@ -45,7 +45,7 @@ import { type NewLoanEvent, payoutIn, rowsOfImport } from './events.ts';
 import { readHistory } from './history.ts';
 import { dayOfImport, recordImportDay } from './import-day.ts';
 import { amortizationWith, type LoanState } from './loan-state.ts';
-import { assertValid } from './open.ts';
+import { assertNumberAndRate } from './open.ts';
 import { nonZero } from './postings.ts';
 import { agreementFor, onDueDay, pricingFor, type RunningLoan } from './running-loan.ts';
 import { repriceEvent } from './servicing.ts';
@@ -152,10 +152,7 @@ export class LoanImport {
     const institution = this.#institution;
     const stale = staleDay(institution, (await institution.present()).today, 'an import', 0);
     if (stale !== null) throw stale;
-    // Release 0.5.0 knows no accrued interest, and would size a schedule without its arrears.
-    await (loans.some(({ accrued, sizedOver }) => (accrued ?? sizedOver) !== undefined)
-      ? needVersion(institution, 4)
-      : needVersion2(institution));
+    await (loans.some(needsVersion4) ? needVersion(institution, 4) : needVersion2(institution));
     await createCoded(institution, [['migration', this.#code]]);
     const [present, accounts] = await Promise.all([institution.present(), this.#accountsOf(loans)]);
     if (this.#key !== undefined && this.#begunOn === undefined && loans.length > 0) {
@@ -232,7 +229,10 @@ export class LoanImport {
     const { instalment = 0n, arrears = 0n, arrearsInterest = 0n, fees = 0n } = input;
     assertParty('borrower', party);
     assertNumber(number);
-    assertValid({ ...input, count: 1 });
+    // A loan whose principal is repaid may still owe interest or fees.
+    const hasOnlyCharges = principal === 0n && arrears + fees + (input.accrued ?? 0n) > 0n;
+    if (!hasOnlyCharges) assertAmount('principal', principal);
+    assertNumberAndRate(input);
     const principalId = numberedId(principalIdsOf(institution, party)[1], number);
     const [stored, undrawn] = [
       found.get(principalId),
@@ -379,6 +379,11 @@ async function catchUp({ state, event }: Prepared, isNew: boolean): Promise<void
   if (!isNew && payoutIn((await readHistory(loan)).events)?.bookedOn !== today) return;
   if (lacksRate) await repriceEvent(loan, state);
   for (const day of days) await collect([loan], day);
+}
+
+/** Whether release 0.5.0 would compute this loan's schedule wrongly, because it lacks the field or the case. */
+function needsVersion4({ accrued, sizedOver, principal }: RunningLoan): boolean {
+  return accrued !== undefined || sizedOver !== undefined || principal === 0n;
 }
 
 function importedBefore({ party, number }: Loan): BankError {

@@ -39,7 +39,8 @@ export async function openInstalmentLoan(
   request: NewInstalmentLoan,
 ): Promise<{ loan: Loan; isNew: boolean }> {
   const { party, number, product, principal, fixedRate } = request;
-  assertValid(request);
+  assertAmount('principal', principal);
+  assertNumberAndRate(request);
   const present = await institution.present();
   const terms = termsToOpenWith(institution, present, product);
   const today = businessDay(institution, present.today);
@@ -76,8 +77,10 @@ export async function openInstalmentLoan(
   return openContract(institution, present, { ...pricing, party, number, limit: principal }, own);
 }
 
-export function assertValid({ principal, number, margin, fixedRate }: NewInstalmentLoan): void {
-  assertAmount('principal', principal);
+export function assertNumberAndRate(
+  loan: Pick<NewInstalmentLoan, 'number' | 'margin' | 'fixedRate'>,
+): void {
+  const { number, margin, fixedRate } = loan;
   if (number === 0)
     throw new BankError('bad_input', 'loan: 0 is for a credit line; take a number from 1 on');
   if (fixedRate === undefined) return;

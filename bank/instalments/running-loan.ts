@@ -36,7 +36,7 @@ type Shared =
  * in minor units. Without `accrued`, the interest since `interestFrom` is computed.
  */
 export interface RunningLoan extends Pick<NewInstalmentLoan, Shared>, AccruedInterest {
-  /** All outstanding principal, including what is overdue. */
+  /** All outstanding principal, including what is overdue. It may be 0 if interest or fees are owed. */
   readonly principal: bigint;
   readonly nextDue: Day;
   /** Number of instalments that have not fallen due yet. */

@@ -1,5 +1,6 @@
 import type { Account } from '../../client/index.ts';
 import { overLimitTestOf, pastDueAt } from '../arrears/past-due.ts';
+import { min } from '../basics/bigint.ts';
 import { BorrowerCode, debitBalance, OwnCode } from '../basics/chart.ts';
 import { partsOf } from '../basics/dates.ts';
 import type { WithAccount } from '../days/strays.ts';
@@ -144,7 +145,8 @@ async function instalmentPosition(
       nextDue,
       count,
       method,
-      balloon,
+      // The balloon may have been prepaid, or have fallen due and become arrears.
+      balloon: min(balloon, owed.principal + owed.interest - due),
     },
     ...{ every: timing.every, step: timing.step, interestFrom: Math.min(periodStart, day + 1) },
     ...(timing.step === 'months' && { dayOfMonth }),
@@ -176,12 +178,11 @@ async function instalmentPosition(
 
 /** Names what `RunningLoan` can't express of an instalment loan, if there is anything. */
 function notImportedOf(
-  { schedule, interest, lateness, owed, unpaidSince, day }: Amortization,
+  { schedule, interest, lateness, unpaidSince, day }: Amortization,
   hasFutureTerms: boolean,
 ): string | undefined {
   const { agreement, prepaid, next } = schedule;
   const features = {
-    'its interest and fees: it has no principal and is left out': owed.principal === 0n,
     'instalments that are paid in advance': prepaid.principal + prepaid.interest > 0n,
     'instalments of interest only': next < agreement.interestOnly,
     'a pause of its interest': interest.timetable.isPaused(day + 1),

@@ -54,10 +54,7 @@ export class ImportFiles {
   }
 
   async add(positions: readonly Position[]): Promise<void> {
-    const importable = positions.filter(
-      (one) => one.kind !== 'instalment_loan' || one.balance > 0n,
-    );
-    for (const [kind, some] of Map.groupBy(importable, (one) => one.kind))
+    for (const [kind, some] of Map.groupBy(positions, (one) => one.kind))
       await this.#append(
         FILES[kind][0],
         some.map((one) => this.#rowOf(one)),
