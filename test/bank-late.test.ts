@@ -499,3 +499,28 @@ it.each([4, 5])(
       expect(await readSchedule(loan)).toMatchObject({ due: 0n, daysPastDue: 0, lateCharges: 0n });
   },
 );
+
+it('takes nothing from an overdraft limit for an instalment that was paid early', async () => {
+  const { institution, loan, send, to } = await lent({ ...LATE, early: 'last' });
+  await checkout.setOverdraft(institution, { party: 7n, limit: 1_000_00n });
+  await send(-500_00n);
+  await to(3);
+  await repay(loan, { id: id(), amount: 1_012_00n, paysIn: true });
+  await to(7);
+  expect(await readSchedule(loan)).toMatchObject({ due: 0n, daysPastDue: 0, lateCharges: 0n });
+  expect(await checkout.overdraftOf(institution, 7n)).toMatchObject({ balance: -500_00n });
+});
+
+it("leaves the money for a credit line's interest if an early payment covers the instalment", async () => {
+  const { institution, loan, send, to } = await lent({ ...LATE, early: 'last' });
+  const terms = { party: 7n, product: 1, margin: 0, dueDate: 7, limit: 1_000_00n };
+  const { loan: line } = await checkout.openLoan(institution, terms);
+  await checkout.draw(line, { id: id(), amount: 1_000_00n });
+  await send(-1_000_00n);
+  await to(3);
+  await repay(loan, { id: id(), amount: 1_012_00n, paysIn: true });
+  await send(6_00n);
+  await to(6);
+  expect(await standingOf(line)).toMatchObject({ interest: 6_00n, current: 6_00n });
+  expect(await readSchedule(loan)).toMatchObject({ due: 0n, lateCharges: 0n });
+});

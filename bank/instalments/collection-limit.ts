@@ -1,11 +1,15 @@
 // A borrower's loans share one current account. A loan can reallocate its paid late charges and its
-// prepayments to its own overdue instalment, but not to another loan's. So a collection must not take
-// money that another loan needs, for late charges or for an instalment that prepayments can cover.
+// prepayments to its own overdue instalment, but not to another debt. So a collection must not take
+// money that another debt needs, for late charges or for an instalment that prepayments can cover.
 import { availableOf } from '../../client/index.ts';
 import { max, min, sum } from '../basics/bigint.ts';
 import { debitBalance } from '../basics/chart.ts';
 import type { Day } from '../basics/dates.ts';
 import { loansOf } from '../loans/of-borrower.ts';
+import { DAYS_AHEAD_MAX, payOffOfLine, standingOfLine } from '../loans/standing.ts';
+import { unpaidInterestOf } from '../overdrafts/interest.ts';
+import { readFunds } from '../overdrafts/limit.ts';
+import { Overdraft } from '../overdrafts/overdraft.ts';
 import type { Amortization } from '../schedule/amortization.ts';
 import { hasRulesV3 } from '../schedule/rule-versions.ts';
 import { readHistory } from './history.ts';
@@ -22,22 +26,49 @@ export async function collectionLimit(state: LoanState, day: Day): Promise<bigin
 }
 
 /**
- * Returns a limit for a loan whose prepayments can cover what is due on `day`. The loan then leaves the money
- * that the borrower's other loans need before its next due day. If 700 are due and prepaid, another
- * loan needs 100, and the account has 300, it collects 200.
+ * Returns a limit for a loan whose prepayments can cover what is due on `day`. The loan then takes
+ * nothing from an overdraft limit, and leaves the money that the borrower's other debts need before
+ * its next due day. If 700 are due and prepaid, another loan needs 100, and the account has 300, it
+ * collects 200.
  */
 export async function limitWhilePrepaid(state: LoanState, day: Day): Promise<bigint | undefined> {
   if (state.history.agreement.early !== 'last') return undefined;
   const own = amortizationOn(state, day);
   const covered = coverableOf(own);
   if (covered === 0n) return undefined;
-  const needs = (await otherLoansOf(state)).map((other) => {
+  const ofLoans = (await otherLoansOf(state)).map((other) => {
     const [dueNow, prepaid] = [priorDebtOf(other), reclaimableOf(other)];
     const sooner = advanceToEnd(other, state.today).filter(({ due }) => due < own.nextDue);
     return max(0n, dueNow + sum(sooner.map(({ unpaid }) => unpaid)) - prepaid);
   });
-  if (sum(needs) === 0n) return undefined;
-  return max(priorDebtOf(own) - covered, availableOf(accountIn(state, 'current')!) - sum(needs));
+  const reserved =
+    sum(ofLoans) +
+    (await reservedForCreditLines(state, own.nextDue)) +
+    (await reservedForOverdraft(state));
+  if (reserved === 0n) return undefined;
+  return max(priorDebtOf(own) - covered, availableOf(accountIn(state, 'current')!) - reserved);
+}
+
+/** Returns what the borrower's credit lines will owe by `day`, apart from principal within their limits. */
+async function reservedForCreditLines(state: LoanState, day: Day): Promise<bigint> {
+  const { institution, party } = state.history.loan;
+  const until = Math.min(Math.max(day, state.today), state.today + DAYS_AHEAD_MAX);
+  let reserved = 0n;
+  for (const line of await loansOf(institution, party)) {
+    if (line.contract.instalments !== undefined) continue;
+    const { principal, overLimit } = await standingOfLine(line);
+    reserved += max(0n, (await payOffOfLine(line, until)) - principal) + overLimit;
+  }
+  return reserved;
+}
+
+/** Returns the current account's overdraft limit, plus the overdraft interest that is not yet debited. */
+async function reservedForOverdraft(state: LoanState): Promise<bigint> {
+  const { institution, party } = state.history.loan;
+  const overdraft = await Overdraft.find(institution, state, party);
+  if (overdraft === null) return 0n;
+  const [funds] = await readFunds(institution, [overdraft.account('current')]);
+  return funds!.limit + (await unpaidInterestOf(overdraft, state)).interest;
 }
 
 /** Returns how much of what is due a loan's prepayments will cover if it is still unpaid at the day's end. */

@@ -27,7 +27,8 @@ export interface LineStanding extends LoanBalances {
   readonly owed: bigint;
 }
 
-const DAYS_AHEAD_MAX = 3_660;
+/** Maximum number of days ahead for which a credit line's pay-off figure is computed. */
+export const DAYS_AHEAD_MAX = 3_660;
 
 /**
  * Returns the amount that repays a credit line in full on `day`, today or later, if nothing is
