@@ -3,6 +3,7 @@
 import { describe, expect, it } from 'vitest';
 import {
   chargeFee,
+  closeDeposit,
   creditAsOf,
   dayExceptions,
   depositStandingOf,
@@ -216,11 +217,6 @@ describe('a credit as of an earlier day', () => {
       /^value-day: missing/,
     );
     expect(await credit({ id: plain })).toMatch(/^id: .* used for something else/);
-    await one.spend(1_000_00n);
-    await bank.liveThrough(28);
-    await writeOffOverdraft(institution, { party: one.party, id: id() });
-    expect(await credit({})).toMatch(/written off/);
-    expect(await one.standing()).toMatchObject({ balance: 0n });
   });
 });
 
@@ -315,4 +311,42 @@ it.each([
         .interest,
     );
   expect(refunded).toEqual(interests);
+});
+
+it('leaves a written-off customer owing what a twin owes', async () => {
+  const bank = await bankOf();
+  const { institution } = bank;
+  const [own, twin] = [await bank.customer(0n, 2_000_00n), await bank.customer(0n, 2_000_00n)];
+  for (const one of [own, twin]) await one.spend(2_000_00n);
+  await twin.payIn(1_000_00n);
+  await bank.liveThrough(34);
+  for (const { party } of [own, twin]) await writeOffOverdraft(institution, { party, id: id() });
+  await bank.liveThrough(35);
+  const credit = { id: id(), accountId: own.accountId, amount: 1_000_00n, valueDay: FIRST + 27 };
+  await creditAsOf(institution, credit);
+  await bank.liveThrough(61);
+  const debts = [await own.standing(), await twin.standing()].map(
+    ({ claim, balance, interest }) => claim + interest - balance,
+  );
+  expect(debts[0]).toBe(debts[1]);
+  expect(debts[0]).toBeGreaterThan(1_008_00n);
+});
+
+it('takes a credit to closed savings off the list, by its booking day', async () => {
+  const bank = await bankOf();
+  const { institution } = bank;
+  const { party } = await bank.customer(1n, 0n);
+  const { deposit } = await openDeposit(institution, { party, number: 1, product: 7, amount: 1n });
+  await bank.liveThrough(28);
+  const [transferId, cash] = [id(), institution.own('cash')];
+  await bank.pay(cash, deposit.account('principal'), 500_00n, { id: transferId, ...noted(27) });
+  await bank.liveThrough(29);
+  await closeDeposit(deposit, {});
+  expect(await message(creditAsOf(institution, { transferId }))).toMatch(
+    /has been closed.* value day 2024-01-30$/,
+  );
+  expect((await dayExceptions(institution)).uncorrected).toHaveLength(1);
+  await creditAsOf(institution, { transferId, valueDay: FIRST + 29 });
+  expect((await dayExceptions(institution)).uncorrected).toEqual([]);
+  await bank.liveThrough(30);
 });

@@ -17,7 +17,7 @@ import { principalsSince } from './uncharged.ts';
 
 /** The steps in which repricing a credit line differs from repricing an overdraft. */
 interface Repricing {
-  /** Reads the principal's history from the day `first` on. Null if the debt is written off. */
+  /** Reads the principal's history from the day `first` on. Null to leave a written-off debt as it is. */
   principalSince(first: Day): Promise<PrincipalHistory | null>;
   /** Returns the transfers to send for a refund that `refundOf` has built. */
   refunding(refund: readonly NewTransfer[]): Promise<NewTransfer[]>;

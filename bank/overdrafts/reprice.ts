@@ -1,16 +1,18 @@
 import type { BankState } from '../institution/institution.ts';
 import { reprice } from '../loans/reprice.ts';
-import { claimOf } from './claim.ts';
 import { principalOver } from './history.ts';
 import type { Overdraft } from './overdraft.ts';
 import { historiesThrough } from './use.ts';
 
-/** Applies backdated rates to an overdraft. Returns whether this call booked anything. */
+/**
+ * Applies backdated rates to an overdraft. Returns whether this call booked anything. A written-off
+ * overdraft is repriced too, because its write-off can't be undone. Its claim stays, and the
+ * difference goes to the current account.
+ */
 export function repriceOverdraft(overdraft: Overdraft, present: BankState): Promise<boolean> {
   const last = present.today - 1;
   return reprice(overdraft, present, {
     async principalSince(first) {
-      if ((await claimOf(overdraft)) > 0n) return null;
       const [history] = await historiesThrough([overdraft], [first], last, present);
       return principalOver(first, last, (day) => history!.owedOn(day));
     },

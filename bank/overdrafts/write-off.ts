@@ -61,7 +61,7 @@ export async function writeOffOverdraft(
   assertId('id', id);
   assertNote(note);
   const overdraft = await load(institution, party);
-  // A written-off debt is never repriced, so first book any backdated rate that a block has held up.
+  // The claim should include any backdated rate that a block has held up.
   await repriceOverdraft(overdraft, await institution.present());
   const losses = institution.own('losses');
   const head = headOfWriteOff(overdraft, id);

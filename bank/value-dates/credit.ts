@@ -223,18 +223,23 @@ async function book(
     );
   const refusal = staleDay(institution, today, WHAT, 0) ?? blockOn(WHAT, money, [account]);
   if (refusal !== null) throw refusal;
+  const shifts = shiftsOf(parts, bookedOn);
+  const isClosed = (account.flags & AccountFlag.closed) !== 0;
+  if (isClosed && money.length === 0 && shifts.length > 0) throw closedSince(bookedOn);
   await needVersion(institution, 4);
   const overdraft = await Overdraft.find(institution, present, account.id >> 64n);
   const version = overdraft && (await nextVersion(overdraft));
-  const shifts = shiftsOf(parts, bookedOn);
-  const ofSavings = deposit && (await correctSavings(deposit, shifts, present));
+  const ofSavings = deposit && !isClosed ? await correctSavings(deposit, shifts, present) : null;
   const ofCurrent = ofSavings ? shiftsOf(ofSavings.paidOut, today) : shifts;
   const ofOverdraft =
     overdraft && ofCurrent.length > 0
       ? await correctOverdraft(overdraft, ofCurrent, present)
       : null;
   const record = {
-    ...{ debitAccountId: institution.own('granted'), creditAccountId: account.id, amount: 0n },
+    debitAccountId: institution.own('granted'),
+    // A closed account refuses even a transfer of 0.
+    creditAccountId: isClosed ? institution.own('accrued') : account.id,
+    amount: 0n,
     ...{ ledger: account.ledger, code: TransferCode.valueDated, ...marker },
     userData64: BigInt.asUintN(64, ofSavings?.tax ?? 0n),
     userData128: BigInt.asUintN(128, (ofSavings?.interest ?? 0n) + (ofOverdraft?.interest ?? 0n)),
@@ -255,6 +260,13 @@ async function book(
     throw idUsed(money[0]!.id, 'used for something else');
   if (reason === 'created' || reason.startsWith('exists')) return reason === 'created';
   throw refused(WHAT, results);
+}
+
+function closedSince(bookedOn: Day): BankError {
+  return new BankError(
+    'account_closed',
+    `transfer: its account has been closed, so its interest can't be recomputed; pay the customer the difference by a plain transfer, and take the credit off the list by repeating this order with the value day ${formatDay(bookedOn)}`,
+  );
 }
 
 /**

@@ -3,14 +3,12 @@ import type { AccountTransfer, NewTransfer } from '../../client/index.ts';
 import { min } from '../basics/bigint.ts';
 import { debitBalance, TransferCode } from '../basics/chart.ts';
 import { type Day, partsOf } from '../basics/dates.ts';
-import { BankError } from '../basics/error.ts';
 import type { BankState } from '../institution/institution.ts';
 import { interestOf, rounded } from '../interest/accrual.ts';
 import { roundingOn, withBackdated } from '../interest/terms.ts';
 import { carryAfter, type DatedAmount, shiftRecords, shiftsOf } from '../interest/value-shifts.ts';
 import { chargedSoFar, isCharge } from '../loans/charged.ts';
 import { transfersOfRepricing } from '../loans/reprice.ts';
-import { claimOf } from '../overdrafts/claim.ts';
 import { OverdraftHistory, principalOver } from '../overdrafts/history.ts';
 import { bookCharges, returnOfOverpaidInterest } from '../overdrafts/interest.ts';
 import type { Overdraft } from '../overdrafts/overdraft.ts';
@@ -36,11 +34,6 @@ export async function correctOverdraft(
 ): Promise<InterestCorrection> {
   const { institution, contract } = overdraft;
   const { terms, backdated, today } = present;
-  if ((await claimOf(overdraft)) > 0n)
-    throw new BankError(
-      'written_off',
-      "account: its overdraft is written off, so no interest can be corrected; credit the money plainly, and recover it with 'evenkeel account recover'",
-    );
   // Book what end-of-day processing still owes first, so that it can't overlook this correction.
   await repriceOverdraft(overdraft, present);
   const [was] = await historiesThrough([overdraft], [contract.firstDay], today - 1, present);
