@@ -7,6 +7,7 @@ import {
   readSchedule,
   standingOf,
 } from '../../bank/index.ts';
+import { readFunds } from '../../bank/overdrafts/limit.ts';
 import { formatId } from '../../tools/terminal/parse.ts';
 import { table, toJson } from '../../tools/terminal/show.ts';
 import { loanFields, loanName } from './borrower-arg.ts';
@@ -61,6 +62,7 @@ export async function showLoan(
     console.log(toJson({ ...facts, ...amounts, ...Object.fromEntries(ids), ...ofDay, ...more }));
     return;
   }
+  const overdraftLimit = (await readFunds(institution, [loan.account('current')]))[0]!.limit;
   const money = (minor: bigint) => moneyText(institution, minor);
   const lineNote =
     amounts.uncharged < 0n
@@ -88,6 +90,7 @@ export async function showLoan(
           money(minor),
           `account ${formatId(loan.account(name))}`,
         ]),
+        ...(overdraftLimit > 0n ? [['  its overdraft limit', money(overdraftLimit), '']] : []),
         ...(schedule === null ? [['  limit', money(amounts.limit), overNote]] : []),
         ['  interest not charged', money(amounts.uncharged), unchargedNote],
         ['  owed in all', money(amounts.owed), 'principal, interest and fees'],
