@@ -70,6 +70,11 @@ describe('current accounts', () => {
     expect(await bank.imported('account', '', ...file)).toContain(
       '0 accounts imported, and 5 before',
     );
+    const columns = ['--account-column', 'Customer No', '--balance-column', 'Current Balance'];
+    const compare = `compare ${bank.ledger}.csv --ledger ${bank.ledger} --number-in party --code 2010`;
+    expect((await run(`${compare} --day now`, ...columns)).text).toContain(
+      'up to now\nok: 5 accounts agree',
+    );
     const { accountId } = await bank.account(1n);
     expect(await resolveNames(client, [IBAN], { ledger: bank.ledger })).toMatchObject([
       [{ accountId }],

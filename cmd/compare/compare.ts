@@ -45,7 +45,10 @@ export function register(program: Command): void {
     .addOption(half('--credit-column <column>', 'credit balances, if the sides have a column each'))
     .option('--day-column <column>', 'the day', 'day')
     .addOption(
-      new Option('--day <date>', 'the day of all rows, if no column has it').conflicts('dayColumn'),
+      new Option(
+        '--day <date>',
+        "the day of all rows, if no column has it; 'now' compares with the current balances",
+      ).conflicts('dayColumn'),
     )
     .option('--currency-column <column>', 'leave out rows of other currencies');
   withCsvFormat(command, 'gbk, big5 or windows-1250', byFile)

@@ -29,6 +29,8 @@ export interface CompareFlags extends ConnectionFlags, CsvFlags {
   readonly tolerance: string;
 }
 
+/** The value of `--day` that compares with the ledger's current balances. */
+export const NOW = 'now';
 const MINUTES_PER_DAY = 1_440;
 
 export function checkColumns({
@@ -41,9 +43,11 @@ export function checkColumns({
     throw new MisuseError('--debit-column and --credit-column name the same column');
 }
 
-export function parseDayFlag(text: string): Day {
+export function parseDayFlag(text: string, today: Day): Day {
+  if (text === NOW) return today;
   const day = /^\d{4}(-?)\d\d\1\d\d$/.test(text) ? dayOfNumber(+text.replaceAll('-', '')) : null;
-  if (day === null) throw new MisuseError(`--day takes a day such as 2026-01-31, got '${text}'`);
+  if (day === null)
+    throw new MisuseError(`--day takes a day such as 2026-01-31, or ${NOW}, got '${text}'`);
   return day;
 }
 

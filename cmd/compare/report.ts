@@ -11,11 +11,11 @@ import type { OldBalance } from '../../tools/migrate/compare/worksheet.ts';
 import { formatId } from '../../tools/terminal/parse.ts';
 import { amountText, toJson } from '../../tools/terminal/show.ts';
 import { timeText } from '../../tools/terminal/time.ts';
-import type { CompareFlags } from './flags.ts';
+import { type CompareFlags, NOW } from './flags.ts';
 
 /** The inputs of a balance comparison that are needed to format its findings. */
 export interface ReportContext
-  extends Pick<CompareFlags, 'numberIn' | 'code' | 'positive' | 'dayBy'> {
+  extends Pick<CompareFlags, 'numberIn' | 'code' | 'positive' | 'day' | 'dayBy'> {
   readonly files: readonly string[];
   readonly ledger: Ledger;
   readonly ends: DayEnds;
@@ -98,7 +98,7 @@ function movementText({ id, change, timestamp }: PostedChange, context: ReportCo
 
 export function summaryText(
   summary: CompareSummary,
-  { ends, positive, dayBy }: ReportContext,
+  { ends, positive, day, dayBy }: ReportContext,
 ): string {
   const { firstDay, lastDay, balances, agree, differ, agreeAgain, endEarly } = summary;
   const days = [...new Set([firstDay, lastDay])].map(formatDay).join(' to ');
@@ -109,7 +109,7 @@ export function summaryText(
     [summary.ambiguous, 'ambiguous'],
   ] as const;
   const found = counts.filter(([count]) => count > 0).map((count) => `, ${count.join(' ')}`);
-  const end = `${timeText(ends.endOf(lastDay) + 1n).slice(0, 19)}Z`;
+  const end = day === NOW ? NOW : `${timeText(ends.endOf(lastDay) + 1n).slice(0, 19)}Z`;
   const otherSide = positive === 'credit' ? 'debit' : 'credit';
   return [
     `compared ${balances} balances of ${days}${dayBy === 'time' ? `, up to ${end}` : ''}`,

@@ -1,4 +1,4 @@
-import { formatDay } from '../../bank/basics/dates.ts';
+import { type Day, formatDay } from '../../bank/basics/dates.ts';
 import { NS_PER_MS } from '../../proto/time.ts';
 import { type BalanceFileFormat, readBalances } from '../../tools/migrate/balances/balances.ts';
 import { reconcile } from '../../tools/migrate/compare/compare.ts';
@@ -16,6 +16,7 @@ import { withClient } from '../cluster/connect.ts';
 import {
   type CompareFlags,
   checkColumns,
+  NOW,
   parseAccounts,
   parseCodes,
   parseDayEnds,
@@ -28,7 +29,8 @@ const PROGRESS_EVERY = 1_024;
 
 interface Scope {
   readonly ends: DayEnds;
-  readonly isByTime: boolean;
+  /** The latest day that a row may have. */
+  readonly lastDay: Day;
   readonly isWanted: (account: bigint) => boolean;
   readonly progress: ProgressLine;
 }
@@ -41,7 +43,10 @@ export async function runCompare(files: readonly string[], flags: CompareFlags):
   const ends = parseDayEnds(flags);
   const isWanted = parseAccounts(flags.accounts);
   const codes = parseCodes(flags.code);
-  const day = flags.day === undefined ? flags.dayColumn : parseDayFlag(flags.day);
+  const today = ends.dayAt(BigInt(Date.now()) * NS_PER_MS);
+  const day = flags.day === undefined ? flags.dayColumn : parseDayFlag(flags.day, today);
+  // If transfers carry their day, the old system may close a day early.
+  const mayBeOpen = flags.day === NOW || flags.dayBy !== 'time';
   const encoding = parseEncoding(flags.encoding);
   checkColumns(flags);
   const isListedOnly = flags.listedOnly === true;
@@ -54,12 +59,8 @@ export async function runCompare(files: readonly string[], flags: CompareFlags):
     const context = { ...flags, files, ledger, ends };
     const sheet = new Worksheet();
     try {
-      await fill(sheet, files, form, {
-        ends,
-        isWanted,
-        progress,
-        isByTime: flags.dayBy === 'time',
-      });
+      const lastDay = mayBeOpen ? Number.POSITIVE_INFINITY : today - 1;
+      await fill(sheet, files, form, { ends, isWanted, progress, lastDay });
       progress.step('comparing with the ledger');
       // Preset failure, so that a pipe closed before the summary does not exit as agreement.
       process.exitCode = EXIT_FAILED;
@@ -91,18 +92,15 @@ async function fill(
   sheet: Worksheet,
   files: readonly string[],
   form: BalanceFileFormat,
-  { ends, isByTime, isWanted, progress }: Scope,
+  { ends, lastDay, isWanted, progress }: Scope,
 ): Promise<void> {
-  const today = ends.dayAt(BigInt(Date.now()) * NS_PER_MS);
   const rowsOf = files.map(() => 0);
   let rows = 0;
   progress.step("reading the old core's balances");
   const notes = await readBalances(files, form, (old) => {
-    // Only when days are cut by time. If transfers carry their day, the old system may close it
-    // early.
-    if (old.day >= today && isByTime) {
+    if (old.day > lastDay) {
       const problem = `the day ${formatDay(old.day)} lasts until ${timeText(ends.endOf(old.day))}`;
-      const todo = 'compare it afterwards, or check --day-ends and --time-zone';
+      const todo = 'compare it afterwards or with --day now, or check --day-ends and --time-zone';
       throw new FileError(files[old.file]!, old.line, `${problem}: ${todo}`);
     }
     if (isWanted(old.account)) sheet.addBalance(old);
