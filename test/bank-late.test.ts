@@ -500,7 +500,7 @@ it.each([4, 5])(
   },
 );
 
-it('takes nothing from an overdraft limit for an instalment that was paid early', async () => {
+it('does not exhaust an overdraft limit for an instalment that was paid early', async () => {
   const { institution, loan, send, to } = await lent({ ...LATE, early: 'last' });
   await checkout.setOverdraft(institution, { party: 7n, limit: 1_000_00n });
   await send(-500_00n);

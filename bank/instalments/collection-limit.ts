@@ -14,6 +14,7 @@ import type { Amortization } from '../schedule/amortization.ts';
 import { hasRulesV3 } from '../schedule/rule-versions.ts';
 import { readHistory } from './history.ts';
 import { accountIn, amortizationOn, type LoanState } from './loan-state.ts';
+import { allowanceOf } from './overdraft-allowance.ts';
 
 /**
  * Returns the most that a loan's direct debit for `day` may take from the shared current account.
@@ -26,10 +27,10 @@ export async function collectionLimit(state: LoanState, day: Day): Promise<bigin
 }
 
 /**
- * Returns a limit for a loan whose prepayments can cover what is due on `day`. The loan then takes
- * nothing from an overdraft limit, and leaves the money that the borrower's other debts need before
- * its next due day. If 700 are due and prepaid, another loan needs 100, and the account has 300, it
- * collects 200.
+ * Returns a limit for a loan whose prepayments can cover what is due on `day`. The loan then leaves
+ * the money that the borrower's other loans need before its next due day. If 700 are due and prepaid,
+ * another loan needs 100, and the account has 300, it collects 200. It uses an overdraft limit only
+ * if that pays the whole instalment.
  */
 export async function limitWhilePrepaid(state: LoanState, day: Day): Promise<bigint | undefined> {
   if (state.history.agreement.early !== 'last') return undefined;
@@ -41,12 +42,11 @@ export async function limitWhilePrepaid(state: LoanState, day: Day): Promise<big
     const sooner = advanceToEnd(other, state.today).filter(({ due }) => due < own.nextDue);
     return max(0n, dueNow + sum(sooner.map(({ unpaid }) => unpaid)) - prepaid);
   });
-  const reserved =
-    sum(ofLoans) +
-    (await reservedForCreditLines(state, own.nextDue)) +
-    (await reservedForOverdraft(state));
-  if (reserved === 0n) return undefined;
-  return max(priorDebtOf(own) - covered, availableOf(accountIn(state, 'current')!) - reserved);
+  const available = availableOf(accountIn(state, 'current')!);
+  let reserved = sum(ofLoans) + (await reservedForCreditLines(state, own.nextDue));
+  if (available + (await allowanceOf(state, day)) - reserved < priorDebtOf(own))
+    reserved += await reservedForOverdraft(state);
+  return reserved === 0n ? undefined : max(priorDebtOf(own) - covered, available - reserved);
 }
 
 /** Returns what the borrower's credit lines will owe by `day`, apart from principal within their limits. */
