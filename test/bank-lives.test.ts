@@ -6,6 +6,7 @@ import { inParallel } from '../bank/basics/in-parallel.ts';
 import { balanceSheet, profitAndLoss } from '../bank/index.ts';
 import { blockAccount, limitAccountId } from '../client/index.ts';
 import { FIRST, startBanks } from './bank-setup.ts';
+import { batchReads } from './lives/batched-reads.ts';
 import { type Customer, sumOf } from './lives/customer.ts';
 import { Life } from './lives/life.ts';
 import { DAYS, FIRST_DAY, planOf, TERMS } from './lives/plan.ts';
@@ -14,10 +15,11 @@ const SEED = Number(process.env.EVENKEEL_SEED ?? 1);
 /** The lives have the seeds from `SEED` on, so one that has failed can be lived alone. */
 const LIVES = Number(process.env.EVENKEEL_LIVES ?? 20);
 const LIVES_A_BANK = 500;
-const LIVES_AT_ONCE = 64;
+const LIVES_AT_ONCE = 250;
 const PROMISES = 21;
 
 const { client, newBank } = await startBanks();
+batchReads(client);
 
 /** Tells each customer what was overdrawn at the end of the day. */
 async function noteBalances(customers: readonly Customer[]): Promise<void> {
