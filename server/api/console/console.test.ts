@@ -94,6 +94,14 @@ it('gives the history to whoever may see the metrics, and refuses a malformed ti
   expect((await call(history, holding('guest'), Buffer.from('-1'))).text).toMatch(/^400 .*untilMs/);
 });
 
+it('reports the time of the last backup', async () => {
+  await cluster.grant('cert:backup', 'auditor');
+  const timeMs = Date.now() - 60_000;
+  const job = await cluster.as('cert:backup');
+  await job.call(Audit.method.confirmBackup, { timeMs: BigInt(timeMs) });
+  expect((await call(FIGURES, holding('all'))).text).toContain(`"lastBackupMs":${timeMs}`);
+});
+
 it('takes a bound token only from the browser that has its certificate', async () => {
   const pair = issueClient(cluster.pki.ca, 'browser');
   const bound = bearing(await cluster.provider.signBound('euro', pair));

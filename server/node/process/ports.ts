@@ -82,10 +82,10 @@ export async function openConsole(parts: ProcessParts): Promise<OpenPort | null>
     accessLog: parts.access.accessLog,
     sources: () => ({
       // The console doesn't show the sizes of the books, so don't measure them.
-      ...metricSourcesOf(
-        parts,
-        baseTopologyOf(parts, () => 0),
-      ),
+      ...metricSourcesOf(parts, {
+        ...baseTopologyOf(parts, () => 0),
+        archive: parts.archiving.status,
+      }),
       unitOf: (unit) => core.unit(unit),
       writeTimes: parts.writeTimes.counts,
     }),
