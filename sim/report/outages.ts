@@ -73,7 +73,11 @@ export function outagesOf(
       for (const gap of election) longest = longer(longest, gap);
       // A leader that no fault has hit may still lose its majority.
       const isHandover = election.every((gap) => lengthMs(gap) <= WINDOW_MS);
-      if (isHandover && !incident.unitsHit.includes(unit)) return null;
+      if (isHandover && !incident.unitsHit.includes(unit)) {
+        // It may even stay leader, if its followers answer but can't store entries.
+        const stalls = kept.filter((gap) => gap.isCertain && lengthMs(gap) > noticedMs);
+        return interruption(incident, stalls);
+      }
       return interruption(
         incident,
         [...election, ...kept].sort((a, b) => a.fromMs - b.fromMs),

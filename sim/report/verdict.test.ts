@@ -149,3 +149,28 @@ describe('a drill that must stop', () => {
     ]);
   });
 });
+
+describe('a permanent fault of followers that stops all commits', () => {
+  /** No leader changes, and writes from 1 s on are answered only when the run lifts the fault. */
+  const stalled: Partial<RunRecord> = {
+    plan: {
+      ...PLAN,
+      faults: [{ atMs: 1_000, forMs: null, what: { kind: 'full disk', at: { zone: 'hz1' } } }],
+    },
+    faults: [faultSeen({ unitsHit: [], endedMs: 4_000 })],
+    candidacies: [],
+    leaders: failover().leaders.slice(0, 2),
+    requests: logOf(HEALTHY.map((row) => (row.due < 1_000 ? row : { ...row, done: 4_100 }))),
+  };
+
+  it('has no recovery time', () => {
+    const { marks, metrics } = judge({}, stalled);
+    expect([marks.run.T4.atMs, metrics.rtoMs]).toEqual([4_100, null]);
+  });
+
+  it('fails a plan whose bounds say nothing of availability', () => {
+    expect(failing({ leadersMoved: 50 }, stalled)).toEqual([
+      'service under the permanent faults: not before the run ended the faults',
+    ]);
+  });
+});

@@ -30,6 +30,14 @@ const IN_FLIGHT_MS = 100;
 /** Shown in place of a p99 latency that falls on a request that was never served. */
 const NO_P99 = 'over 1 % were never served';
 
+/** Fails a plan with any bounds whose cluster stays down, since only `stops` allows that. */
+const NO_RECOVERY: VerdictRow = {
+  check: 'service under the permanent faults',
+  bound: 'resumes',
+  measured: 'not before the run ended the faults',
+  pass: false,
+};
+
 /** Checks a run's metrics against each bound that is set. */
 export function checksOfBounds(
   record: RunRecord,
@@ -106,6 +114,7 @@ function boundChecks(
     ...within('p99 latency', bounds.p99Ms, latencyMs.p99, NO_P99),
     ...within('leaders home after the end of faults', bounds.failBackMs, ...failBack(marks)),
     ...atMost('requests not served', bounds.failed, unserved, count),
+    ...(neededFaultLifted && Object.keys(bounds).length > 0 && !bounds.stops ? [NO_RECOVERY] : []),
   ];
 }
 
