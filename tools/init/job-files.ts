@@ -8,6 +8,7 @@ import {
   DAY_CLOSE_TIMER,
   INSTALL_SCRIPT,
 } from '../../package/files.ts';
+import { isLoopback } from '../../server/system/config/checks.ts';
 import type { ConfigInput } from '../../server/system/config/schema.ts';
 import { writeAtomic, writeAtomicText } from '../../server/system/files/atomic-file.ts';
 import type { CertPair } from '../../server/system/tls/certificate.ts';
@@ -69,14 +70,17 @@ function withManualLinks(text: string): string {
 }
 
 function prometheusConfig(configs: readonly ConfigInput[]): string {
+  const targets = configs.map(({ metricsListen }) => metricsListen!);
+  // On a loopback address, a server offers its metrics without TLS.
+  const scheme = targets.every(isLoopback) ? 'http' : 'https';
   return `rule_files: [prometheus-rules.yml]
 scrape_configs:
   - job_name: evenkeel
     scrape_interval: 10s
-    scheme: https
+    scheme: ${scheme}
     tls_config: { ca_file: ca.crt, cert_file: prometheus.crt, key_file: prometheus.key }
     static_configs:
-      - targets: ${JSON.stringify(configs.map(({ metricsListen }) => metricsListen))}
+      - targets: ${JSON.stringify(targets)}
         # Name the cluster as you like, but differently from every other.
         labels: { cluster: "${configs[0]!.clusterId.slice(0, 8)}" }
 `;
