@@ -5,6 +5,8 @@
 # Give each cluster its own `cluster` label, or the units of a healthy cluster would mask those of a failing one.
 groups:
   - name: evenkeel
+    # Prometheus's default of a minute would delay each page by up to two minutes.
+    interval: 10s
     rules:
       # One series for each server. Its label `server_group` is the same for all servers of a cluster: their common job,
       # or `evenkeel` if each has its own. The rules that compare servers group by it.
@@ -70,7 +72,11 @@ groups:
           runbook_url: docs/operate/alerts.md#unitwithoutleader
           summary: "Unit {{ $labels.unit }} has no leader and cannot book"
       - alert: EvenkeelUnitStandsStill
-        expr: evenkeel_unit_standstill == 1 and evenkeel_unit_leader == 1
+        # Either the leader refuses writes, or entries that it appended 20 s ago are still not committed.
+        expr: >-
+          (evenkeel_unit_standstill == 1
+            or (evenkeel_unit_last_index > evenkeel_unit_commit_index and evenkeel_unit_last_index offset 20s > evenkeel_unit_commit_index))
+          and evenkeel_unit_leader == 1
         for: 10s
         labels: { severity: page }
         annotations:

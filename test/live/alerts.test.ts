@@ -311,6 +311,14 @@ describe('with a job for each server', () => {
     },
   );
 
+  fault("a follower's disk is full, and the other is down", ['UnitStandsStill'], async () => {
+    const { bavail, bsize } = statfsSync(folder);
+    const full = { ...cluster.server(3).plan.config.limits, diskReserveBytes: 4 * bavail * bsize };
+    const undo = await reconfigure([3], { limits: full });
+    const [restart, end] = [stop(2), repeatedly(pay)];
+    return () => Promise.all([restart(), undo(), end()]);
+  });
+
   fault('a clock is 0.4 s ahead', ['ClockOff'], () => {
     setClock(3, 400);
     return () => setClock(3, 0);

@@ -47,6 +47,13 @@ describe('units that can book nothing', () => {
     ]);
   });
 
+  it("are those with one follower's disk full, and the other follower down", () => {
+    expect(standstillTexts(cluster([{}], { 2: FULL }).slice(0, 2))).toEqual([
+      'unit 1 books nothing: disk full at server 2, and the others are not a majority',
+    ]);
+    expect(standstillTexts(cluster([{}]).slice(0, 1))).toEqual([]);
+  });
+
   it("are none if the full disk is a standby's", () => {
     const unit = { voters: [1, 2, 3, 4], standbys: [4] };
     expect(standstillTexts(cluster([unit], { 2: FULL }))).toEqual([]);

@@ -36,7 +36,9 @@ function causeOf(replicas: readonly Replica[]): string | null {
   const stuck = replicas.filter(
     ({ serverId, standstill }) => standstill !== '' && voters.includes(serverId),
   );
-  if (voters.length - stuck.length >= majority(voters.length)) return null;
+  // Servers that did not respond are reported separately, unless they turn a standstill into an outage.
+  const working = replicas.filter((one) => one.standstill === '' && voters.includes(one.serverId));
+  if (stuck.length === 0 || working.length >= majority(voters.length)) return null;
   const which = stuck.map(({ serverId }) => serverId).join(' and ');
   return `${stuck[0]!.standstill} at server ${which}, and the others are not a majority`;
 }

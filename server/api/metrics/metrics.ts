@@ -91,6 +91,11 @@ export const METRICS = {
     help: "The unit's Raft term, which rises with each election.",
     ...perUnit(({ term }) => term),
   },
+  evenkeel_unit_last_index: {
+    type: 'gauge',
+    help: "Index of the last entry in this replica's log, committed or not.",
+    ...perUnit(({ lastIndex }) => lastIndex),
+  },
   evenkeel_unit_commit_index: {
     type: 'gauge',
     help: 'Index of the last log entry that this server knows to be committed.',

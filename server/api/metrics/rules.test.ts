@@ -229,6 +229,24 @@ const SCENES: Readonly<Record<string, readonly Scene[]>> = {
       sounds: [[{ ...AT_A, ...UNIT, ...PAGE }, 'Unit 1 has a leader, a, that cannot book']],
     },
     {
+      what: 'a leader whose entries no majority takes',
+      series: {
+        [`evenkeel_unit_last_index{${a},unit="1"}`]: '12',
+        [`evenkeel_unit_commit_index{${a},unit="1"}`]: '11',
+        [`evenkeel_unit_leader{${a},unit="1"}`]: '1',
+      },
+      sounds: [[{ ...AT_A, ...UNIT, ...PAGE }, 'Unit 1 has a leader, a, that cannot book']],
+    },
+    {
+      what: 'a busy leader that always has entries in flight',
+      series: {
+        [`evenkeel_unit_last_index{${a},unit="1"}`]: '15+10x1000',
+        [`evenkeel_unit_commit_index{${a},unit="1"}`]: '10+10x1000',
+        [`evenkeel_unit_leader{${a},unit="1"}`]: '1',
+      },
+      sounds: [],
+    },
+    {
       what: 'a full disk elsewhere',
       series: {
         [`evenkeel_unit_standstill{${a},unit="1"}`]: '1',

@@ -37,6 +37,7 @@ export interface Prometheus {
 function shortened(rules: string): string {
   const seconds = (unit: string) => ({ m: 6, h: 10, d: 20 })[unit];
   return rules
+    .replace(/interval: \d+s/, 'interval: 1s')
     .replace(/for: \d+[smhd]/g, 'for: 2s')
     .replace(
       /(?<!quantile_over_time\(0\.5, \w+)\[\d+([mhd])\]/g,
