@@ -386,18 +386,21 @@ it('applies a backdated rate to an overdraft as to a credit line', async () => {
   ]);
 });
 
-it('refunds a backdated rate on the account of a written-off overdraft', async () => {
+it.each([
+  ['refunds a lower', '18%', 2_50n],
+  ['waives a higher', '72%', 0n],
+])('%s backdated rate for a written-off overdraft', async (_, rate, balance) => {
   const bank = await bankOf([TERMS], 20);
   const one = await bank.customer(0n, 5_000_00n);
   await one.spend(1_000_00n);
   await bank.liveThrough(26);
   await writeOffOverdraft(bank.institution, { party: one.party, id: id() });
   await bank.liveThrough(27);
-  const terms = [{ ...TERMS, from: '2024-01-23', rate: '18%' }];
+  const terms = [{ ...TERMS, from: '2024-01-23', rate }];
   await openInstitution(client, parseCharter({ ...bank.file, terms }), { backdates: true });
   expect(await repriceLoans(bank.institution)).toMatchObject({ loans: 1 });
   await bank.liveThrough(31);
-  expect(await one.standing()).toMatchObject({ claim: 1_007_00n, balance: 2_50n, interest: 0n });
+  expect(await one.standing()).toMatchObject({ claim: 1_007_00n, balance, interest: 0n });
 });
 
 it('lists a rate that a block holds up beside the interest, and books it before a write-off', async () => {

@@ -19,6 +19,8 @@ import { principalsSince } from './uncharged.ts';
 interface Repricing {
   /** Reads the principal's history from the day `first` on. Null to leave a written-off debt as it is. */
   principalSince(first: Day): Promise<PrincipalHistory | null>;
+  /** Returns whether to waive the additional interest of a higher rate. By default it is charged. */
+  waivesIncrease?(): Promise<boolean>;
   /** Returns the transfers to send for a refund that `refundOf` has built. */
   refunding(refund: readonly NewTransfer[]): Promise<NewTransfer[]>;
 }
@@ -53,7 +55,9 @@ export async function reprice(
     const [was, is] = [i, i + 1].map((count) =>
       withBackdated(terms, backdated.slice(0, count), product),
     );
-    const [first, ...refund] = transfersOfRepricing(loan, was!, is!, principal, present);
+    const [charge, ...refund] = transfersOfRepricing(loan, was!, is!, principal, present);
+    const isWaived = charge!.amount > 0n && (await steps.waivesIncrease?.());
+    const first = isWaived ? { ...charge!, amount: 0n, userData128: 0n } : charge!;
     const others = await steps.refunding(refund);
     const account = loan.account('interestDue');
     // Stored ids derive from this name, so it must never change.
@@ -62,7 +66,7 @@ export async function reprice(
       name: `the backdated rate ${i + 1} of account ${account}`,
       account,
     };
-    isNew = (await bookOnce(loan.institution, once, first!, others)) === 'created' || isNew;
+    isNew = (await bookOnce(loan.institution, once, first, others)) === 'created' || isNew;
   }
   return isNew;
 }

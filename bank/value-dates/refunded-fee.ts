@@ -53,8 +53,7 @@ export async function correctForRefund(loan: Loan, id: bigint, chargedOn?: Day):
     return (await correctBooked(institution, refund, parts, { isFeeRefund: true })).interest;
   } catch (error) {
     // The refund stands, also where the overdraft can't be corrected.
-    if (error instanceof BankError && ['written_off', 'release_too_old'].includes(error.code))
-      return 0n;
+    if (error instanceof BankError && error.code === 'release_too_old') return 0n;
     throw error;
   }
 }
