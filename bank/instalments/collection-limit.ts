@@ -43,27 +43,30 @@ export async function limitWhilePrepaid(state: LoanState, day: Day): Promise<big
     return max(0n, dueNow + sum(sooner.map(({ unpaid }) => unpaid)) - prepaid);
   });
   const available = availableOf(accountIn(state, 'current')!);
-  let reserved = sum(ofLoans) + (await reservedForCreditLines(state, own.nextDue));
-  if (available + (await allowanceOf(state, day)) - reserved < priorDebtOf(own))
-    reserved += await reservedForOverdraft(state);
-  return reserved === 0n ? undefined : max(priorDebtOf(own) - covered, available - reserved);
+  let needed = sum(ofLoans) + (await neededByCreditLines(state, own.nextDue));
+  if (available + (await allowanceOf(state, day)) - needed < priorDebtOf(own))
+    needed += await limitAndInterestOfOverdraft(state);
+  return needed === 0n ? undefined : max(priorDebtOf(own) - covered, available - needed);
 }
 
 /** Returns what the borrower's credit lines will owe by `day`, apart from principal within their limits. */
-async function reservedForCreditLines(state: LoanState, day: Day): Promise<bigint> {
+async function neededByCreditLines(state: LoanState, day: Day): Promise<bigint> {
   const { institution, party } = state.history.loan;
   const until = Math.min(Math.max(day, state.today), state.today + DAYS_AHEAD_MAX);
-  let reserved = 0n;
+  let needed = 0n;
   for (const line of await loansOf(institution, party)) {
     if (line.contract.instalments !== undefined) continue;
+    // Another program may have created an account with a line's id, but without the line's other accounts.
+    const ids = [line.account('undrawn'), line.account('interestDue'), line.account('feesDue')];
+    if ((await institution.client.lookupAccounts(ids)).length < ids.length) continue;
     const { principal, overLimit } = await standingOfLine(line);
-    reserved += max(0n, (await payOffOfLine(line, until)) - principal) + overLimit;
+    needed += max(0n, (await payOffOfLine(line, until)) - principal) + overLimit;
   }
-  return reserved;
+  return needed;
 }
 
 /** Returns the current account's overdraft limit, plus the overdraft interest that is not yet debited. */
-async function reservedForOverdraft(state: LoanState): Promise<bigint> {
+async function limitAndInterestOfOverdraft(state: LoanState): Promise<bigint> {
   const { institution, party } = state.history.loan;
   const overdraft = await Overdraft.find(institution, state, party);
   if (overdraft === null) return 0n;
