@@ -19,7 +19,8 @@ const LIVES_AT_ONCE = 250;
 const PROMISES = 21;
 
 const { client, newBank } = await startBanks();
-batchReads(client);
+// A few lives run with the plain client, whose separate reads can race.
+if (LIVES >= LIVES_A_BANK) batchReads(client);
 
 /** Tells each customer what was overdrawn at the end of the day. */
 async function noteBalances(customers: readonly Customer[]): Promise<void> {

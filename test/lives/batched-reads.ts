@@ -52,7 +52,8 @@ export function batchReads(client: EvenkeelClient): void {
     if (query.pageToken || id >> 64n === SPREAD_PARTY) return accountTransfers(id, query, options);
     const [page] = await client.statementPages([id], query, options);
     // A batch leaves out an unknown account, and may cut a page short.
-    const isWhole = page?.nextPageToken === null || page?.transfers.length === (query.limit ?? -1);
-    return isWhole ? page : accountTransfers(id, query, options);
+    const isFullPage =
+      page?.nextPageToken === null || page?.transfers.length === (query.limit ?? -1);
+    return isFullPage ? page : accountTransfers(id, query, options);
   };
 }
