@@ -381,7 +381,7 @@ async function catchUp({ state, event }: Prepared, isNew: boolean): Promise<void
   for (const day of days) await collect([loan], day);
 }
 
-/** Whether release 0.5.0 would compute this loan's schedule wrongly, because it lacks the field or the case. */
+/** Whether the loan has what release 0.5.0 does not know: `accrued`, `sizedOver`, or a principal of 0. */
 function needsVersion4({ accrued, sizedOver, principal }: RunningLoan): boolean {
   return accrued !== undefined || sizedOver !== undefined || principal === 0n;
 }

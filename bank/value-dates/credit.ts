@@ -225,7 +225,7 @@ async function book(
   if (refusal !== null) throw refusal;
   const shifts = shiftsOf(parts, bookedOn);
   const isClosed = (account.flags & AccountFlag.closed) !== 0;
-  if (isClosed && money.length === 0 && shifts.length > 0) throw closedSince(bookedOn);
+  if (isClosed && money.length === 0 && shifts.length > 0) throw accountClosedError(bookedOn);
   await needVersion(institution, 4);
   const overdraft = await Overdraft.find(institution, present, account.id >> 64n);
   const version = overdraft && (await nextVersion(overdraft));
@@ -262,10 +262,10 @@ async function book(
   throw refused(WHAT, results);
 }
 
-function closedSince(bookedOn: Day): BankError {
+function accountClosedError(bookedOn: Day): BankError {
   return new BankError(
     'account_closed',
-    `transfer: its account has been closed, so its interest can't be recomputed; pay the customer the difference by a plain transfer, and take the credit off the list by repeating this order with the value day ${formatDay(bookedOn)}`,
+    `transfer: its account has been closed, so its interest can't be recomputed; pay the customer the difference by a plain transfer, and remove the credit from 'evenkeel day status' by repeating this order with the value day ${formatDay(bookedOn)}`,
   );
 }
 

@@ -45,8 +45,8 @@ export async function runCompare(files: readonly string[], flags: CompareFlags):
   const codes = parseCodes(flags.code);
   const today = ends.dayAt(BigInt(Date.now()) * NS_PER_MS);
   const day = flags.day === undefined ? flags.dayColumn : parseDayFlag(flags.day, today);
-  // If transfers carry their day, the old system may close a day early.
-  const mayBeOpen = flags.day === NOW || flags.dayBy !== 'time';
+  // `--day now` asks for the open day. And if transfers carry their day, the old system may close it early.
+  const allowsOpenDay = flags.day === NOW || flags.dayBy !== 'time';
   const encoding = parseEncoding(flags.encoding);
   checkColumns(flags);
   const isListedOnly = flags.listedOnly === true;
@@ -59,7 +59,7 @@ export async function runCompare(files: readonly string[], flags: CompareFlags):
     const context = { ...flags, files, ledger, ends };
     const sheet = new Worksheet();
     try {
-      const lastDay = mayBeOpen ? Number.POSITIVE_INFINITY : today - 1;
+      const lastDay = allowsOpenDay ? Number.POSITIVE_INFINITY : today - 1;
       await fill(sheet, files, form, { ends, isWanted, progress, lastDay });
       progress.step('comparing with the ledger');
       // Preset failure, so that a pipe closed before the summary does not exit as agreement.

@@ -30,7 +30,7 @@ const IN_FLIGHT_MS = 100;
 /** Shown in place of a p99 latency that falls on a request that was never served. */
 const NO_P99 = 'over 1 % were never served';
 
-/** Fails a plan with any bounds whose cluster stays down, since only `stops` allows that. */
+/** The failing row for a cluster that stays down. Plans without bounds, or with `stops`, are exempt. */
 const NO_RECOVERY: VerdictRow = {
   check: 'service under the permanent faults',
   bound: 'resumes',

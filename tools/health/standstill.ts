@@ -36,7 +36,7 @@ function causeOf(replicas: readonly Replica[]): string | null {
   const stuck = replicas.filter(
     ({ serverId, standstill }) => standstill !== '' && voters.includes(serverId),
   );
-  // Servers that did not respond are reported separately, unless they turn a standstill into an outage.
+  // A server that did not respond counts as not working, but is no cause by itself.
   const working = replicas.filter((one) => one.standstill === '' && voters.includes(one.serverId));
   if (stuck.length === 0 || working.length >= majority(voters.length)) return null;
   const which = stuck.map(({ serverId }) => serverId).join(' and ');
