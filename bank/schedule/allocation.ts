@@ -45,7 +45,8 @@ export function reclaimLateCharges(loan: AmortizationState): void {
  */
 export function reclaimPrepayments(loan: AmortizationState): void {
   const { schedule } = loan;
-  if (schedule.agreement.early !== 'last') return;
+  if (schedule.agreement.early !== 'last' || schedule.prepaid.principal === 0n) return;
+  deferRemainder(loan);
   const amount = min(loan.due, schedule.prepaid.principal);
   // Prepayments fill the instalments from the end, so the earliest one has the newest money.
   for (let index = schedule.next, left = amount; left > 0n; index += 1) {
@@ -57,6 +58,22 @@ export function reclaimPrepayments(loan: AmortizationState): void {
   }
   schedule.prepaid.principal -= amount;
   reallocate(loan, 'principal', amount);
+}
+
+/**
+ * Cuts the newest due instalment down to its planned size. While the later ones were prepaid it
+ * counted as the last, and took the rounding remainder that the borrower expects to pay at the end.
+ */
+function deferRemainder(loan: AmortizationState): void {
+  const { schedule } = loan;
+  const index = schedule.next - 1;
+  const [row, size] = [schedule.rows.at(index), schedule.sizeOf(index)];
+  const excess = row.principal + (schedule.isLevel(index) ? row.interest : 0n) - size;
+  const remainder = min(excess, row.principal - row.paid.principal);
+  if (size === 0n || remainder <= 0n) return;
+  row.principal -= remainder;
+  schedule.notDue += remainder;
+  payDue(loan, 0n);
 }
 
 /** Makes `amount` of a paid debt owed again, and pays the due instalments with that money. */

@@ -163,6 +163,21 @@ it('costs nothing more to pay what was asked, by the day on which it was asked',
   await fc.assert(holds, RUNS);
 });
 
+it('charges no late fee for the rounding remainder of a last instalment that is prepaid', () => {
+  const rules = { dayCount: 'ACT/360', rounding: 'carry', repayment: DEBTS, early: 'last' };
+  const timing = { start: START, count: 3, every: 7, step: 'days' };
+  const plain = { method: 'equal-instalments', interestOnly: 0, balloon: 0n, sizedOver: 0 };
+  const late = { penaltyRate: 0, fee: 15_00n, feeDays: 0, nonAccrualDays: 0 };
+  const loan = { agreement: { ...rules, ...timing, ...plain }, principal: 400_00n, rate: 0, late };
+  const sent = [
+    { day: START + 7, amount: 133_33n, isRepayment: true },
+    { day: START + 13, amount: 133_33n, isRepayment: true },
+    { day: START + 21, amount: 133_34n, isRepayment: true },
+  ];
+  const { payOff, lateness } = new Life(loan, sent).to(START + 25).amortization;
+  expect([payOff, lateness.charged]).toEqual([0n, 0n]);
+});
+
 it('leaves each instalment as late as it would be if there were no late charges', async () => {
   const holds = fc.property(loans, habits, (loan, habit) => {
     const sent = sentBy(loan, habit).map((one) => ({ ...one, isRepayment: false }));
