@@ -314,7 +314,7 @@ describe('loans', () => {
     await old.pay(accountId, old.institution.own('cash'), 1_000_00n);
     await old.liveThrough(5);
     const { positions } = await listPositions(old.institution, { day: FIRST + 5 });
-    const { forImport } = positions.find(({ kind }) => kind === 'instalment_loan')!;
+    const { forImport } = positions.find((one) => one.kind === 'instalment_loan')!;
 
     const next = await bankOf([TERMS], '2024-01-07');
     await (await LoanImport.against(next.institution, MIGRATION.code)).book([forImport]);

@@ -164,9 +164,19 @@ it('costs nothing more to pay what was asked, by the day on which it was asked',
 });
 
 it('charges no late fee for the rounding remainder of a last instalment that is prepaid', () => {
-  const rules = { dayCount: 'ACT/360', rounding: 'carry', repayment: DEBTS, early: 'last' };
-  const timing = { start: START, count: 3, every: 7, step: 'days' };
-  const plain = { method: 'equal-instalments', interestOnly: 0, balloon: 0n, sizedOver: 0 };
+  const rules = {
+    dayCount: 'ACT/360',
+    rounding: 'carry',
+    repayment: DEBTS,
+    early: 'last',
+  } as const;
+  const timing = { start: START, count: 3, every: 7, step: 'days' } as const;
+  const plain = {
+    method: 'equal-instalments',
+    interestOnly: 0,
+    balloon: 0n,
+    sizedOver: 0,
+  } as const;
   const late = { penaltyRate: 0, fee: 15_00n, feeDays: 0, nonAccrualDays: 0 };
   const loan = { agreement: { ...rules, ...timing, ...plain }, principal: 400_00n, rate: 0, late };
   const sent = [

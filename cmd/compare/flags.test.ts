@@ -31,7 +31,7 @@ test.each<[string, () => unknown]>([
   ['--accounts', () => parseAccounts('19-10')],
   ['--accounts', () => parseAccounts('10-')],
   ['--tolerance', () => parseTolerance('-1', { number: 978, currency: 'EUR', scale: 2 })],
-  ['--day', () => parseDayFlag('2026-02-30')],
+  ['--day', () => parseDayFlag('2026-02-30', 0)],
 ])('a wrong %s is named', (option, parse) => {
   expect(parse).toThrow(new RegExp(`^${option}[ :]`));
 });

@@ -1,7 +1,12 @@
 // Merges concurrent reads into few calls. A life makes about 850 small reads, and the overhead of
 // those calls would take most of the test's time.
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { type EvenkeelClient, spreadAccountId } from '../../client/index.ts';
+import {
+  type Account,
+  type AccountTransfers,
+  type EvenkeelClient,
+  spreadAccountId,
+} from '../../client/index.ts';
 
 const SPREAD_PARTY = spreadAccountId(0n) >> 64n;
 const [ROWS_MAX, STATEMENTS_MAX] = [8_190, 256];
@@ -39,8 +44,8 @@ export function batchReads(client: EvenkeelClient): void {
   const lookupAccounts = client.lookupAccounts.bind(client);
   const statementPages = client.statementPages.bind(client);
   const accountTransfers = client.accountTransfers.bind(client);
-  const accounts = batcher(({ id }) => id);
-  const statements = batcher(({ account }) => account.id);
+  const accounts = batcher<Account>(({ id }) => id);
+  const statements = batcher<AccountTransfers>(({ account }) => account.id);
 
   client.lookupAccounts = (ids, options) =>
     accounts([options], ROWS_MAX, ids, (all) => lookupAccounts(all, options));
