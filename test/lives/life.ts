@@ -1,6 +1,8 @@
 // A customer and a twin live one plan, day by day. The twin moves the same amounts as the customer, and
 // differs in one thing. Nothing here works out interest or a schedule: the bank is held to its own word.
 import { inspect, isDeepStrictEqual } from 'node:util';
+import { max, min } from '../../bank/basics/bigint.ts';
+import { daysFrom } from '../../bank/basics/dates.ts';
 import {
   BankError,
   changeLoan,
@@ -267,8 +269,26 @@ export class Life {
       // simulated life.
       const unwaived = this.own.waived - this.twin.waived;
       const most = own + (unwaived > 0n ? unwaived + unwaived / 6n : 0n);
-      this.#same('paying more or earlier costs no more', twin, twin < most ? twin : most);
+      const fair = twin <= most ? twin : min(twin, most + (await this.#costOfIdleMoney()));
+      this.#same('paying more or earlier costs no more', twin, fair);
     }
+  }
+
+  /**
+   * Returns the most that the twin loses if its further payment has prepaid interest, as the manual
+   * says. Up to that much then stays idle on the twin's account, while the customer's repays principal.
+   */
+  async #costOfIdleMoney(): Promise<bigint> {
+    const [own, twin] = [await this.own.schedule(), await this.twin.schedule()];
+    const paidOn = this.own.institution.firstDay + this.plan.twin.day;
+    const prepaid = sumOf(twin.payments.map((one) => (one.day === paidOn ? one.interest : 0n)));
+    const repaidBy = ({ payments }: LoanSchedule, day: number) =>
+      sumOf(payments.map((one) => (one.day <= day ? one.principal : 0n)));
+    const idle = daysFrom(paidOn, this.#today).map((day) =>
+      min(prepaid, max(0n, repaidBy(own, day) - repaidBy(twin, day))),
+    );
+    // The highest rate, 60%, costs a 600th a day.
+    return (sumOf(idle) + 599n) / 600n;
   }
 }
 
