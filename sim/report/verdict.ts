@@ -106,7 +106,7 @@ function boundChecks(
     requests.failed + requests.open + (neededFaultLifted ? servedAfterLoad(record) : 0);
   const never = neededFaultLifted ? 'not before the run ended the fault' : 'a unit did not recover';
   const gapMs = neededFaultLifted ? null : longestGapMs;
-  return [
+  const rows = [
     ...atLeast('availability', bounds.availability, availability),
     ...atLeast('answered within 2 s', bounds.answeredWithin2s, answeredWithin2s),
     ...within('recovery time', bounds.rtoMs, rtoMs, never),
@@ -114,8 +114,10 @@ function boundChecks(
     ...within('p99 latency', bounds.p99Ms, latencyMs.p99, NO_P99),
     ...within('leaders home after the end of faults', bounds.failBackMs, ...failBack(marks)),
     ...atMost('requests not served', bounds.failed, unserved, count),
-    ...(neededFaultLifted && Object.keys(bounds).length > 0 && !bounds.stops ? [NO_RECOVERY] : []),
   ];
+  const mustRecover = Object.keys(bounds).length > 0 && bounds.stops === undefined;
+  const isUnnoticed = neededFaultLifted && mustRecover && rows.every(({ pass }) => pass);
+  return isUnnoticed ? [...rows, NO_RECOVERY] : rows;
 }
 
 /**

@@ -240,8 +240,8 @@ const SCENES: Readonly<Record<string, readonly Scene[]>> = {
     {
       what: 'a busy leader that always has entries in flight',
       series: {
-        [`evenkeel_unit_last_index{${a},unit="1"}`]: '15+10x1000',
-        [`evenkeel_unit_commit_index{${a},unit="1"}`]: '10+10x1000',
+        [`evenkeel_unit_last_index{${a},unit="1"}`]: '15+10',
+        [`evenkeel_unit_commit_index{${a},unit="1"}`]: '10+10',
         [`evenkeel_unit_leader{${a},unit="1"}`]: '1',
       },
       sounds: [],
