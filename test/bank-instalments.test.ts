@@ -565,7 +565,10 @@ it('keeps the books equal to the schedule and the income to the interest, whatev
       fees: 0n,
       owed: 0n,
     });
-    for (const { interest } of (await readSchedule(loan)).payments) earned += interest;
+    // A prepayment of principal may have paid interest later, so count all that exceeds the draw.
+    const { payments, drawn } = await readSchedule(loan);
+    for (const { interest, principal } of payments) earned += interest + principal;
+    earned -= drawn!.amount;
   }
   await bank.goTo(DAYS + 1);
   const balanceOf = await bank.balances();
