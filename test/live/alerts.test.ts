@@ -315,8 +315,13 @@ describe('with a job for each server', () => {
     const { bavail, bsize } = statfsSync(folder);
     const full = { ...cluster.server(3).plan.config.limits, diskReserveBytes: 4 * bavail * bsize };
     const undo = await reconfigure([3], { limits: full });
+    // Server 1 must lead already, because it could not win an election under this fault.
+    await evenkeel(cluster, 'zone', 'drain', 'hz2');
     const [restart, end] = [stop(2), repeatedly(pay)];
-    return () => Promise.all([restart(), undo(), end()]);
+    return async () => {
+      await Promise.all([restart(), undo(), end()]);
+      await evenkeel(cluster, 'zone', 'restore', 'hz2');
+    };
   });
 
   fault('a clock is 0.4 s ahead', ['ClockOff'], () => {
