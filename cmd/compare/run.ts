@@ -29,7 +29,7 @@ const PROGRESS_EVERY = 1_024;
 
 interface Scope {
   readonly ends: DayEnds;
-  /** The latest day that a row may have. */
+  /** The latest day for which a file may have balances. Later days have not ended yet. */
   readonly lastDay: Day;
   readonly isWanted: (account: bigint) => boolean;
   readonly progress: ProgressLine;
