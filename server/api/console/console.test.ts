@@ -99,7 +99,10 @@ it('reports the time of the last backup', async () => {
   const timeMs = Date.now() - 60_000;
   const job = await cluster.as('cert:backup');
   await job.call(Audit.method.confirmBackup, { timeMs: BigInt(timeMs) });
-  expect((await call(FIGURES, holding('all'))).text).toContain(`"lastBackupMs":${timeMs}`);
+  // The server caches its metrics for METRICS_CACHE_MS, so the first response may be older.
+  await expect
+    .poll(async () => (await call(FIGURES, holding('all'))).text)
+    .toContain(`"lastBackupMs":${timeMs}`);
 });
 
 it('takes a bound token only from the browser that has its certificate', async () => {
