@@ -13,16 +13,19 @@ import {
   closeDeposit,
   closeEndedDays,
   correct,
+  creditAsOf,
   depositStandingOf,
   draw,
   footprintOf,
   Institution,
   journal,
+  listPositions,
   namesOf,
   openAccount,
   openDeposit,
   openInstalmentLoan,
   openInstitution,
+  overdraftOf,
   parseCharter,
   profitAndLoss,
   readSchedule,
@@ -32,6 +35,7 @@ import {
   setOverdraft,
   standingOf,
   writeOff,
+  writeOffOverdraft,
 } from '../bank/index.ts';
 import { ArchivedError, formatId, id, pending, TransferFlag, voidOf } from '../client/index.ts';
 import { isRemoteNotesRule } from '../ledger/horizon.ts';
@@ -209,7 +213,40 @@ async function oldOverdraft() {
   return { ...bank, party, report: await journal(bank.institution, { to: FIRST + 28 }) };
 }
 
+/** Has two customers who have been beyond their limits since 28 January, and is worked to 2 February. */
+async function oldArrears() {
+  const firstDay = '2024-01-28';
+  const bank = await newBank([{ ...TERMS, from: firstDay, nonAccrualDays: 3 }], { firstDay });
+  const { institution } = bank;
+  const [wronged, insolvent] = [await bank.customer(0n), await bank.customer(0n, 2)];
+  for (const { party, accountId } of [wronged, insolvent]) {
+    await setOverdraft(institution, { party, limit: 2_000_00n });
+    await bank.pay(accountId, institution.own('cash'), 1_000_00n);
+    await setOverdraft(institution, { party, limit: 500_00n });
+  }
+  await bank.liveThrough(32);
+  const later = async () => {
+    const standings = () =>
+      Promise.all(
+        [wronged, insolvent].map(async ({ party }) => {
+          const { balance, interest, daysPastDue, claim } = await overdraftOf(institution, party);
+          return { balance, interest, daysPastDue, claim };
+        }),
+      );
+    const before = await standings();
+    const { accountId } = wronged;
+    await creditAsOf(institution, { id: id(), accountId, amount: 1_000_00n, valueDay: FIRST + 27 });
+    await writeOffOverdraft(institution, { party: insolvent.party, id: id() });
+    await bank.liveThrough(34);
+    const { totals } = await listPositions(institution, { day: FIRST + 34 });
+    return { before, after: await standings(), totals };
+  };
+  return { institution, later };
+}
+
 const overdrawn = await oldOverdraft();
+const [arrearsTwin, arrears] = [await oldArrears(), await oldArrears()];
+const expectedOfArrears = await arrearsTwin.later();
 const leavers = await newBank();
 const [gone, held] = [await leavers.customer(5_00n), await leavers.customer(5_00n)];
 await closeAccount(leavers.institution, gone);
@@ -283,6 +320,20 @@ it('charges and reports an overdraft whose payments are archived', async () => {
     limit: 1_500_00n,
     balance: -1_004_00n,
   });
+});
+
+it('backdates a credit and writes off an overdraft behind a horizon as a bank does without one', async () => {
+  expect(await arrears.later()).toEqual(expectedOfArrears);
+  expect(expectedOfArrears).toMatchObject({
+    before: [{ daysPastDue: 6 }, { daysPastDue: 6 }],
+    after: [
+      { balance: 0n, interest: 0n, daysPastDue: 0 },
+      { balance: 0n, claim: 1_006_00n },
+    ],
+  });
+  await expect(listPositions(arrears.institution, { day: FIRST + 30 })).rejects.toThrow(
+    ArchivedError,
+  );
 });
 
 it('counts the transfers of an old loan, and says that some are archived', async () => {

@@ -483,6 +483,35 @@ describe("an overdraft's interest makes no instalment late", () => {
   });
 });
 
+it('lets a lender of one ledger cut, correct, report and write off there, and not in another', async () => {
+  const [own, other] = [await bankOf([TERMS]), await bankOf([TERMS])];
+  const lender = await clientOf('branch', ['reader', 'lender'], { ledgers: [own.ledger] });
+  const ordersIn = async (bank: Bank) => {
+    const { ledger } = bank;
+    const { party: customer, accountId, spend } = await bank.customer(0n, 2_000_00n);
+    await spend(1_000_00n);
+    await bank.liveThrough(28);
+    const credit = { ledger, id: id(), accountId, amount: 100_00n, valueDay: '2024-01-28' };
+    const orders = [
+      () => lender.bank.setOverdraft({ ledger, customer, limit: 0n }),
+      () => lender.bank.creditAsOf(credit),
+      () => lender.bank.listPositions({ ledger }),
+      () => lender.bank.writeOffOverdraft({ ledger, customer, id: id() }),
+    ];
+    const outcomes = [];
+    for (const order of orders)
+      outcomes.push(
+        await order().then(
+          ({ ok }) => ok,
+          ({ code }) => code,
+        ),
+      );
+    return outcomes;
+  };
+  expect(await ordersIn(own)).toEqual([true, true, true, true]);
+  expect(await ordersIn(other)).toEqual(Array(4).fill('permission_denied'));
+});
+
 describe('the month-end report', () => {
   it('stays as it was when accounts are closed or reopened later', async () => {
     const bank = await bankOf(undefined, 20);

@@ -511,6 +511,25 @@ it('does not exhaust an overdraft limit for an instalment that was paid early', 
   expect(await checkout.overdraftOf(institution, 7n)).toMatchObject({ balance: -500_00n });
 });
 
+it("collects a prepaid loan although a stray account has the id of the borrower's credit line", async () => {
+  const { institution, loan, send, to } = await lent({ ...LATE, early: 'last' });
+  const terms = { party: 8n, product: 1, margin: 0, dueDate: 7, limit: 1_000_00n };
+  const { loan: line } = await checkout.openLoan(institution, terms);
+  const [model] = await client.lookupAccounts([line.account('principal')]);
+  const { ledger, code, flags, userData32, userData64, userData128 } = model!;
+  const stray = { ledger, code, flags, userData32, userData64, userData128 };
+  const ofBorrower = (own: bigint) => (7n << 64n) | BigInt.asUintN(64, own);
+  await client.createAccounts([
+    { ...stray, id: ofBorrower(model!.id) },
+    { id: ofBorrower(1n), ledger, code: 1 },
+  ]);
+  await to(3);
+  await repay(loan, { id: id(), amount: 1_012_00n, paysIn: true });
+  await send(6_00n);
+  await to(6);
+  expect(await readSchedule(loan)).toMatchObject({ due: 0n, lateCharges: 0n });
+});
+
 it("leaves the money for a credit line's interest if an early payment covers the instalment", async () => {
   const { institution, loan, send, to } = await lent({ ...LATE, early: 'last' });
   const terms = { party: 7n, product: 1, margin: 0, dueDate: 7, limit: 1_000_00n };

@@ -52,4 +52,7 @@ it('gives a limit by the command, and stops a runner of release 0.4.0 from then 
   );
   const camt = (await run(`${statement} --camt053`)).replace(/\s*\n\s*/g, '');
   expect(camt).toMatch(/CLBD.*<CdtLine>.*2000\.00.*1001\.00<\/Amt><CdtDbtInd>DBIT.*MDOP.*INTR/);
+
+  expect(await run('loan open 7 --product 1 --limit 5,000')).toMatch(/^0 /);
+  expect(await run('loan show 7')).toMatch(/its overdraft limit +2,000\.00.*limit +5,000\.00/s);
 });
