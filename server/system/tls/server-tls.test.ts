@@ -109,6 +109,24 @@ it('takes no certificate that drops a host, until the one in use has expired', a
   expect(tls.credentials.pair.chain[0].subjectAltName).toBe('DNS:server-1');
 });
 
+it('takes a new CA in steps or by a restart, but not at once', async () => {
+  const tls = await ServerTls.open(options);
+  const { credentials } = tls;
+  pki.writeCas('ca', OTHER);
+  pki.writeServer(1, OTHER);
+  await tls.reload();
+  expect(tls.credentials).toBe(credentials);
+  expect(tls.state.filesProblem).toMatch(/would be locked out: list both CAs/);
+  expect((await ServerTls.open(options)).state.filesProblem).toBe('');
+
+  for (const cas of [[pki.ca, OTHER], [OTHER]]) {
+    pki.writeCas('ca', ...cas);
+    await tls.reload();
+    expect(tls.state.filesProblem).toBe('');
+  }
+  expect(tls.credentials.trust.clients.includes(pki.ca.chain[0])).toBe(false);
+});
+
 it('takes a pair only while it is valid', async () => {
   const tls = await ServerTls.open(options);
   const { credentials } = tls;

@@ -148,11 +148,14 @@ export class ServerTls {
 
   /** Returns why `next` would lock out clients that can connect now, or null. */
   #lockOutProblem({ pair, trust }: TlsCredentials): string | null {
-    const { chain } = this.#credentials.pair;
-    const path = trust.servers.pathOf(chain, Date.now());
-    // Once the certificate in use is expired or untrusted, any valid one is better.
-    if (path === null || timeProblem(path, Date.now()) !== null) return null;
-    return lostHostsProblem(pair.chain[0], chain[0]);
+    const current = this.#credentials;
+    const path = trust.servers.pathOf(current.pair.chain, Date.now());
+    // Once the certificate in use has expired, any valid one is better.
+    if (timeProblem(path ?? current.path, Date.now()) !== null) return null;
+    if (path !== null) return lostHostsProblem(pair.chain[0], current.pair.chain[0]);
+    // The CA of the certificate in use was removed, so its successor must have been added earlier.
+    if (current.trust.servers.pathOf(pair.chain, Date.now()) !== null) return null;
+    return 'is from a CA that replaces the current one in a single step, so clients and servers that trust only the current CA would be locked out: list both CAs in all CA files first, or restart the server to switch at once';
   }
 
   #with(pair: CertPair, trust: TlsTrust): TlsCredentials {
