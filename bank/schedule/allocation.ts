@@ -62,12 +62,13 @@ export function reclaimPrepayments(loan: AmortizationState): void {
 
 /**
  * Cuts the newest due instalment down to its planned size. While the later ones were prepaid it
- * counted as the last, and took the rounding remainder that the borrower expects to pay at the end.
+ * counted as the last, and took all remaining debt, such as a rounding remainder. The borrower expects
+ * to pay that excess at the end.
  */
 function deferRemainder(loan: AmortizationState): void {
   const { schedule } = loan;
   const index = schedule.next - 1;
-  const [row, size] = [schedule.rows.at(index), schedule.sizeOf(index)];
+  const [row, size] = [schedule.rows.at(index), schedule.newestDueSize];
   const excess = row.principal + (schedule.isLevel(index) ? row.interest : 0n) - size;
   const remainder = min(excess, row.principal - row.paid.principal);
   if (size === 0n || remainder <= 0n) return;

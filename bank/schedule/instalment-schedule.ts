@@ -23,6 +23,8 @@ export class InstalmentSchedule {
    * yet due.
    */
   sizes: bigint[] = [];
+  /** Planned amount of the instalment that fell due last, in minor units. Resizing doesn't change it. */
+  newestDueSize = 0n;
   /** Index of the next instalment to fall due. */
   next: number;
   /** Index of the oldest due instalment that is not fully paid. Equals `next` if all are paid. */
@@ -102,6 +104,7 @@ export class InstalmentSchedule {
     const row = this.rows.at(index);
     const { paid } = row;
     row.due = day;
+    this.newestDueSize = this.sizeOf(index);
     const interest = this.#interest.endPeriod();
     const isLevel = this.isLevel(index);
     const movesMoney = prepaymentsMove && this.agreement.early === 'next';

@@ -184,8 +184,11 @@ it('charges no late fee for the rounding remainder of a last instalment that is 
     { day: START + 13, amount: 133_33n, isRepayment: true },
     { day: START + 21, amount: 133_34n, isRepayment: true },
   ];
-  const { payOff, lateness } = new Life(loan, sent).to(START + 25).amortization;
-  expect([payOff, lateness.charged]).toEqual([0n, 0n]);
+  // A new rate resizes the instalments. This one is too low to cost a cent.
+  for (const later of [[], [{ from: START + 14, rate: 1, late }]]) {
+    const { payOff, lateness } = new Life(loan, sent, later).to(START + 25).amortization;
+    expect([payOff, lateness.charged]).toEqual([0n, 0n]);
+  }
 });
 
 it('leaves each instalment as late as it would be if there were no late charges', async () => {
