@@ -116,14 +116,21 @@ it('takes a new CA in steps or by a restart, but not at once', async () => {
   pki.writeServer(1, OTHER);
   await tls.reload();
   expect(tls.credentials).toBe(credentials);
-  expect(tls.state.filesProblem).toMatch(/would be locked out: list both CAs/);
+  expect(tls.state.filesProblem).toMatch(/would be locked out: put the previous certificate/);
   expect((await ServerTls.open(options)).state.filesProblem).toBe('');
 
-  for (const cas of [[pki.ca, OTHER], [OTHER]]) {
-    pki.writeCas('ca', ...cas);
-    await tls.reload();
-    expect(tls.state.filesProblem).toBe('');
-  }
+  pki.writePair('server-1', credentials.pair);
+  pki.writeCas('ca', pki.ca, OTHER);
+  await tls.reload();
+  expect(tls.state.filesProblem).toBe('');
+
+  pki.writeCas('ca', OTHER);
+  pki.writePair('server-1', issueServer(OTHER, ['server-1']));
+  await tls.reload();
+  expect(tls.state.filesProblem).toMatch(/lacks/);
+  pki.writeServer(1, OTHER);
+  await tls.reload();
+  expect(tls.state.filesProblem).toBe('');
   expect(tls.credentials.trust.clients.includes(pki.ca.chain[0])).toBe(false);
 });
 

@@ -152,10 +152,10 @@ export class ServerTls {
     const path = trust.servers.pathOf(current.pair.chain, Date.now());
     // Once the certificate in use has expired, any valid one is better.
     if (timeProblem(path ?? current.path, Date.now()) !== null) return null;
-    if (path !== null) return lostHostsProblem(pair.chain[0], current.pair.chain[0]);
-    // The CA of the certificate in use was removed, so its successor must have been added earlier.
-    if (current.trust.servers.pathOf(pair.chain, Date.now()) !== null) return null;
-    return 'is from a CA that replaces the current one in a single step, so clients and servers that trust only the current CA would be locked out: list both CAs in all CA files first, or restart the server to switch at once';
+    // The current CA may be removed only if its successor was added in an earlier step.
+    if (path === null && current.trust.servers.pathOf(pair.chain, Date.now()) === null)
+      return 'is from a CA that replaces the current one in a single step, so clients and servers that trust only the current CA would be locked out: put the previous certificate and key back until all CA files list both CAs, or restart the server to switch at once';
+    return lostHostsProblem(pair.chain[0], current.pair.chain[0]);
   }
 
   #with(pair: CertPair, trust: TlsTrust): TlsCredentials {
