@@ -26,10 +26,11 @@ spec:
         - name: day-close
           image: evenkeel
           # The command finds out by itself which dates have ended, and the next run is the retry.
+          # A run that hangs would block all later ones, so it is stopped after 2 hours.
           command:
             - sh
             - -c
-            - trap 'exit 0' TERM; while :; do evenkeel day close --all & wait; sleep 60 & wait; done
+            - trap 'exit 0' TERM; while :; do timeout 2h evenkeel day close --all & wait; sleep 60 & wait; done
           env:
             - { name: EVENKEEL_CLIENT, value: /etc/evenkeel/client.json }
           resources:
