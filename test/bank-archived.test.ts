@@ -213,7 +213,7 @@ async function oldOverdraft() {
   return { ...bank, party, report: await journal(bank.institution, { to: FIRST + 28 }) };
 }
 
-/** Has two customers who have been beyond their limits since 28 January, and is worked to 2 February. */
+/** Has two customers who have been beyond their limits since 28 January, and closed days up to 2 February. */
 async function oldArrears() {
   const firstDay = '2024-01-28';
   const bank = await newBank([{ ...TERMS, from: firstDay, nonAccrualDays: 3 }], { firstDay });

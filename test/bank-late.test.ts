@@ -519,10 +519,12 @@ it("collects a prepaid loan although a stray account has the id of the borrower'
   const { ledger, code, flags, userData32, userData64, userData128 } = model!;
   const stray = { ledger, code, flags, userData32, userData64, userData128 };
   const ofBorrower = (own: bigint) => (7n << 64n) | BigInt.asUintN(64, own);
-  await client.createAccounts([
+  // The model account is linked, so a second account must end the chain.
+  const created = await client.createAccounts([
     { ...stray, id: ofBorrower(model!.id) },
     { id: ofBorrower(1n), ledger, code: 1 },
   ]);
+  expect(created).toMatchObject([{ status: 'created' }, { status: 'created' }]);
   await to(3);
   await repay(loan, { id: id(), amount: 1_012_00n, paysIn: true });
   await send(6_00n);

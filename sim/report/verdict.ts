@@ -116,8 +116,8 @@ function boundChecks(
     ...atMost('requests not served', bounds.failed, unserved, count),
   ];
   const mustRecover = Object.keys(bounds).length > 0 && bounds.stops === undefined;
-  const isUnnoticed = neededFaultLifted && mustRecover && rows.every(({ pass }) => pass);
-  return isUnnoticed ? [...rows, NO_RECOVERY] : rows;
+  const passesWithoutRecovery = neededFaultLifted && mustRecover && rows.every(({ pass }) => pass);
+  return passesWithoutRecovery ? [...rows, NO_RECOVERY] : rows;
 }
 
 /**

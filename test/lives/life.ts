@@ -269,14 +269,15 @@ export class Life {
       // simulated life.
       const unwaived = this.own.waived - this.twin.waived;
       const most = own + (unwaived > 0n ? unwaived + unwaived / 6n : 0n);
-      const fair = twin <= most ? twin : min(twin, most + (await this.#costOfIdleMoney()));
-      this.#same('paying more or earlier costs no more', twin, fair);
+      const cappedTwin = twin <= most ? twin : min(twin, most + (await this.#costOfIdleMoney()));
+      this.#same('paying more or earlier costs no more', twin, cappedTwin);
     }
   }
 
   /**
    * Returns the most that the twin loses if its further payment has prepaid interest, as the manual
-   * says. Up to that much then stays idle on the twin's account, while the customer's repays principal.
+   * says. Up to that much then stays idle on the twin's account, while the same money repays the
+   * customer's principal.
    */
   async #costOfIdleMoney(): Promise<bigint> {
     const [own, twin] = [await this.own.schedule(), await this.twin.schedule()];
