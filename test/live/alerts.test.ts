@@ -290,12 +290,16 @@ describe('with a job for each server', () => {
     for (let i = 0; i < 20; i += 1) await pay();
     // A restart writes the transfers to the books.
     await cluster.restart(1);
+    // Without other replicas the repair must wait, so the fault lasts longer than a scrape interval.
+    const restart = stop(2, 3);
     const database = new Sqlite(booksFilesOf(cluster.server(1), UNITS)[0]!);
-    database.exec(`UPDATE transfer_row SET row = unhex('ff' || substr(hex(row), 3))
-      WHERE timestamp = (SELECT timestamp FROM transfer_row ORDER BY 1 LIMIT 1 OFFSET 9)`);
+    const damage = `UPDATE transfer_row
+      SET row = unhex(iif(hex(row) LIKE 'ff%', '00', 'ff') || substr(hex(row), 3))
+      WHERE timestamp = (SELECT min(timestamp) FROM transfer_row)`;
+    const { changes } = database.prepare(damage).run();
     database.close();
-    // The server repairs its books by itself.
-    return () => {};
+    expect(changes).toBe(1);
+    return restart;
   });
 
   fault(
