@@ -45,3 +45,20 @@ it('names a server that may only read', async () => {
   const reader = { ...store, create: () => Promise.reject(new Error('Access Denied')) };
   await expect(check(store, reader)).rejects.toThrow(/server 2 can't use it: Access Denied/);
 });
+
+it("takes a bucket that answers all of one server's racing creates with an error", async () => {
+  const store = storeOf();
+  const raced = new Set<string>();
+  const loser: ArbiterStore = {
+    ...store,
+    create: async (url, name, text) => {
+      const isRacing = !raced.has(name);
+      await turn();
+      raced.add(name);
+      if (isRacing) throw new Error('internal error');
+      return store.create(url, name, text);
+    },
+  };
+  await expect(check(store, loser)).resolves.toBeUndefined();
+  await expect(check(loser)).resolves.toBeUndefined();
+});

@@ -36,11 +36,13 @@ export async function probeBucket(
 ): Promise<BucketProbe> {
   const nameOf = (part: number | string): string => `${clusterId}/probes/${probeId}-${part}`;
   const race = async (name: string): Promise<number> => {
-    const creates = Array.from({ length: RACERS }, () => objects.create(url, name, 'first\n'));
-    // A store may answer the loser of a race with an error.
-    const settled = await Promise.allSettled(creates);
-    if (settled.every(({ status }) => status === 'rejected')) await creates[0];
-    const wins = settled.filter((one) => one.status === 'fulfilled' && one.value).length;
+    const create = (): Promise<boolean> => objects.create(url, name, 'first\n');
+    const settled = await Promise.allSettled(Array.from({ length: RACERS }, create));
+    // A store may answer the losers of a race with an error, and another server may have won. So only
+    // an error after the race shows that this server can't write.
+    const wins = settled.every(({ status }) => status === 'rejected')
+      ? Number(await create())
+      : settled.filter((one) => one.status === 'fulfilled' && one.value).length;
     const isOverwritten = wins === 1 && (await objects.create(url, name, 'second\n'));
     const text = await objects.read(url, name);
     if (text === null) throw new Error('an object that was created could not be read at once');
