@@ -56,6 +56,8 @@ describe('two-phase transfers', () => {
       timeout: 60,
     });
     expect(pending(transfer).timeout).toBe(0);
+    expect(pending({ ...transfer, timeout: 60 }).timeout).toBe(60);
+    expect(pending({ ...transfer, timeout: 60 }, 0).timeout).toBe(0);
   });
 
   it('are posted or voided under an id of their own, naming the accounts, and inherit the rest', () => {

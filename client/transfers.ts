@@ -46,9 +46,9 @@ export function isChainDone(results: readonly { readonly status: string }[]): bo
 
 /**
  * Builds a pending transfer (a hold), which reserves its amount until it is posted or voided, or
- * for `timeout` seconds. A `timeout` of 0 means no expiry.
+ * for `timeout` seconds. The default is the transfer's own timeout, and 0 means no expiry.
  */
-export function pending(transfer: NewTransfer, timeout = 0): NewTransfer {
+export function pending(transfer: NewTransfer, timeout = transfer.timeout ?? 0): NewTransfer {
   return { ...transfer, flags: (transfer.flags ?? 0) | TransferFlag.pending, timeout };
 }
 

@@ -28,8 +28,12 @@ def is_chain_done(results: Sequence[Result]) -> bool:
     return bool(results) and all(one.ok for one in results)
 
 
-def pending(transfer: Transfer, timeout: int = 0) -> Transfer:
-    """Builds a hold, which reserves the amount for `timeout` seconds. With 0 it never expires."""
+def pending(transfer: Transfer, timeout: int | None = None) -> Transfer:
+    """Builds a hold, which reserves the amount for `timeout` seconds. With 0 it never expires.
+
+    The default is the transfer's own timeout.
+    """
+    timeout = transfer.timeout if timeout is None else timeout
     return replace(transfer, flags=transfer.flags | pb.TRANSFER_FLAG_PENDING, timeout=timeout)
 
 
