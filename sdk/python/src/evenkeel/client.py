@@ -48,6 +48,17 @@ class _Shared:
         self.call_ended = asyncio.Event()
         # The client or view of each running timeout. Closing a view makes its timeouts expire.
         self.timeouts: dict[asyncio.Timeout, AsyncClient] = {}
+        self._loop: asyncio.AbstractEventLoop | None = None
+
+    def bind_to_running_loop(self) -> None:
+        """Raises if another running event loop uses the client, whose state is not thread-safe."""
+        loop = asyncio.get_running_loop()
+        if self._loop is not None and self._loop is not loop and self._loop.is_running():
+            raise invalid(
+                "this AsyncClient is in use on another event loop; "
+                "make one for each loop, or share a Client between threads"
+            )
+        self._loop = loop
 
 
 class AsyncClient:
@@ -299,7 +310,9 @@ class AsyncClient:
     def _open(self) -> _Shared:
         if self._is_closed or (self._root is not None and self._root._is_closed):
             raise CLOSED.to_error(False)
-        return self._shared()
+        shared = self._shared()
+        shared.bind_to_running_loop()
+        return shared
 
     @asynccontextmanager
     async def _abortable_timeout(self, seconds: float | None) -> AsyncIterator[None]:
