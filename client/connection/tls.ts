@@ -89,7 +89,7 @@ export class ClientTls {
     return this.#try(part, "can't be read", () => {
       const pem = file === undefined ? this.#options[part] : readFileSync(file);
       if (pem?.length === 0) throw new Error('it is empty');
-      return pem === undefined ? pem : new TextDecoder().decode(Buffer.from(pem));
+      return pem === undefined ? pem : normalizePem(new TextDecoder().decode(Buffer.from(pem)));
     });
   }
 
@@ -104,6 +104,11 @@ export class ClientTls {
       });
     }
   }
+}
+
+/** Removes indentation, and separates blocks that were concatenated without a line break. */
+function normalizePem(text: string): string {
+  return text.replace(/^[ \t\uFEFF]+/gm, '').replaceAll('----------', '-----\n-----');
 }
 
 const NO_CERTIFICATE = 'holds no certificate in PEM';

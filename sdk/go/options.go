@@ -8,6 +8,7 @@ import (
 	"regexp"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 )
 
@@ -57,6 +58,10 @@ var (
 )
 
 func (o Options) checked() (Options, error) {
+	o.Addresses, o.Groups = trimmed(o.Addresses), slices.Clone(o.Groups)
+	for i, group := range o.Groups {
+		o.Groups[i] = trimmed(group)
+	}
 	isBad := func(address string) bool { return !isAddress(address) }
 	isBadGroup := func(group []string) bool { return len(group) == 0 || slices.ContainsFunc(group, isBad) }
 	switch {
@@ -107,4 +112,13 @@ func isAddress(text string) bool {
 	}
 	_, err := strconv.ParseUint(parts[2], 10, 16)
 	return err == nil
+}
+
+// trimmed returns a copy of the addresses without the white space around each.
+func trimmed(addresses []string) []string {
+	addresses = slices.Clone(addresses)
+	for i, address := range addresses {
+		addresses[i] = strings.TrimSpace(address)
+	}
+	return addresses
 }

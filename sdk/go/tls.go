@@ -6,6 +6,7 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"os"
+	"regexp"
 	"runtime"
 	"sync"
 	"sync/atomic"
@@ -118,5 +119,10 @@ func readPEM(path string) ([]byte, error) {
 	case blocks > bytes.Count(pem, []byte("-----END ")):
 		return nil, invalid("tls: %s ends within a PEM block", path)
 	}
-	return pem, nil
+	// Files without a final line break are often concatenated.
+	pem = bytes.ReplaceAll(pem, []byte("----------"), []byte("-----\n-----"))
+	return pemIndentation.ReplaceAll(pem, nil), nil
 }
+
+// pemIndentation matches the spaces and byte order marks at the start of a line.
+var pemIndentation = regexp.MustCompile(`(?m)^[ \t\x{FEFF}]+`)

@@ -1,11 +1,12 @@
-"""What only Python's API has: views as tasks use them, and the truth value of a bank's result."""
+"""What only Python's API has, such as event loops, default arguments and truth values."""
 
 import asyncio
+from dataclasses import replace
 
 import pytest
 from ledger import ADDRESSES, TLS, connect, open_accounts
 
-from evenkeel import AsyncClient, BankResult, EvenkeelError
+from evenkeel import AsyncClient, BankResult, EvenkeelError, pending
 from evenkeel.v1 import bank_pb2
 from evenkeel.v1 import ledger_pb2 as pb
 
@@ -34,3 +35,28 @@ def test_closing_a_view_ends_only_its_own_calls() -> None:
 def test_bank_result_has_no_truth_value() -> None:
     with pytest.raises(TypeError, match=r"\.ok"):
         bool(BankResult(False, "over_limit", "", bank_pb2.DrawResponse()))
+
+
+def test_hold_keeps_the_timeout_of_its_transfer() -> None:
+    with connect() as client:
+        payment = replace(open_accounts(client)(), timeout=60)
+    assert (pending(payment).timeout, pending(payment, 0).timeout) == (60, 0)
+
+
+def test_addresses_may_have_white_space_around_them() -> None:
+    async def look_up() -> None:
+        async with AsyncClient([f" {one}\n" for one in ADDRESSES], tls=TLS) as client:
+            assert await client.lookup_accounts([1]) == []
+
+    asyncio.run(look_up())
+
+
+def test_async_client_refuses_a_second_running_event_loop() -> None:
+    async def share() -> None:
+        async with AsyncClient(ADDRESSES, tls=TLS) as client:
+            await client.lookup_accounts([1])
+            with pytest.raises(EvenkeelError, match="another event loop"):
+                await asyncio.to_thread(asyncio.run, client.lookup_accounts([1]))
+            assert await client.lookup_accounts([1]) == []
+
+    asyncio.run(share())

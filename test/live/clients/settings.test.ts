@@ -28,7 +28,15 @@ async function writeFiles({ root, cards, provider }: GuardedCluster): Promise<vo
   );
   const otherCa = issueCa('another CA').chain[0].toString();
   const crlf = (text: string) => text.replaceAll('\n', '\r\n');
+  const indented = (text: string) => text.replace(/^/gm, '    ');
   const texts = {
+    'joined-cas.crt': otherCa.trimEnd() + ca!,
+    'bom-ca.crt': `\uFEFF${ca}`,
+    'bom.crt': `\uFEFF${cert}`,
+    'bom.key': `\uFEFF${key}`,
+    'indented-ca.crt': indented(ca!),
+    'indented.crt': indented(cert!),
+    'indented.key': indented(key!),
     'other-ca.crt': otherCa,
     'two-cas.crt': otherCa + ca!,
     'crlf-ca.crt': crlf(ca!),
@@ -163,6 +171,13 @@ const TABLE: Record<string, Row> = {
   'a P-384 key behind EC PARAMETERS': booked(withFiles({ cert: 'p384.crt', key: 'p384.key' })),
   'certificate and key in one file': booked(withFiles({ cert: 'both.pem', key: 'both.pem' })),
   'files with CRLF': booked(withFiles({ ca: 'crlf-ca.crt', cert: 'crlf.crt', key: 'crlf.key' })),
+  'files with a byte order mark': booked(
+    withFiles({ ca: 'bom-ca.crt', cert: 'bom.crt', key: 'bom.key' }),
+  ),
+  'indented files': booked(
+    withFiles({ ca: 'indented-ca.crt', cert: 'indented.crt', key: 'indented.key' }),
+  ),
+  'two CAs without a line break between them': booked(withFiles({ ca: 'joined-cas.crt' })),
   'text before the certificate': booked(withFiles({ cert: 'commented.crt' })),
   'certificates from memory': booked(() => ({ memory: 1 })),
   'the key of another certificate': invalid((s) => ({ key: s.certify('other').key }), /other\.key/),

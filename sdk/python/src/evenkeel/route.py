@@ -52,6 +52,7 @@ class Route:
         on_failover: Callable[[str, str, str], object],
     ) -> None:
         groups = [[one] if isinstance(one, str) else list(one) for one in addresses or ()]
+        groups = [[str(one).strip() for one in group] for group in groups]
         if not groups or not all(group and all(map(is_address, group)) for group in groups):
             raise invalid(f"addresses: {addresses!r}, each list must have at least one host:port")
         self.names = Names(self._expand_names)

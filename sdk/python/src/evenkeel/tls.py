@@ -1,6 +1,7 @@
 """TLS settings, and the SSL context that is made from them."""
 
 import os
+import re
 import ssl
 import tempfile
 from collections.abc import Iterator
@@ -93,7 +94,9 @@ def _pem(option: str, path: str | Path | None, text: bytes | None) -> _Pem | Non
         raise invalid(f"tls: {name} is no PEM file with a {kind.lower()}")
     if option == "key" and (b"ENCRYPTED PRIVATE" in text or b"4,ENCRYPTED" in text):
         raise invalid(f"tls: {name} is encrypted; give the key without a passphrase")
-    return _Pem(name, text)
+    # OpenSSL refuses indented lines, and blocks that were concatenated without a line break.
+    text = re.sub(rb"(?m)^(?:[ \t]|\xef\xbb\xbf)+", b"", text)
+    return _Pem(name, text.replace(b"----------", b"-----\n-----"))
 
 
 def _context_of(ca: _Pem | None, cert: _Pem | None, key: _Pem | None) -> ssl.SSLContext:

@@ -138,6 +138,9 @@ public final class Options {
    * connection. The key is PKCS#8, PKCS#1 or SEC1, without a passphrase.
    */
   public Options certificate(Path cert, Path key) {
+    if (cert != null && key == null) {
+      throw invalid("certificate: give the key's file too, which may be the certificate's file");
+    }
     identity =
         cert == null
             ? tls -> {}

@@ -84,7 +84,9 @@ record Pem(String source, String text) {
   }
 
   private String certificateText() {
-    return blocks("CERTIFICATE").stream().map(MatchResult::group).collect(Collectors.joining("\n"));
+    return blocks("CERTIFICATE").stream()
+        .map(block -> block.group().replaceAll("(?m)^[ \t]+", ""))
+        .collect(Collectors.joining("\n"));
   }
 
   /** Returns the blocks whose label ends with {@code kind}, of which there is at least one. */
