@@ -33,20 +33,25 @@ const WAIT_SECONDS = 60;
 export function register(program: Command): void {
   const command = program
     .command('archive')
-    .requiredOption('--before <date>', 'up to the last cut before this time, or that of this epoch')
+    .requiredOption(
+      '--before <date>',
+      'archive up to the last cut before this day or time, or up to the cut with this epoch number',
+    )
     .requiredOption('--backup <place>', 'the backup, which must have a base at that cut')
     .addOption(policyOption())
     .addOption(identityOption())
-    .addOption(new Option('--dry-run', 'only check, and print what would go').conflicts('confirm'))
-    .option('--confirm <code>', 'delete what was printed with this code')
+    .addOption(
+      new Option('--dry-run', 'only check, and print what would be deleted').conflicts('confirm'),
+    )
+    .option('--confirm <code>', 'delete the transfers; give the code that --dry-run printed')
     .option(
       '--ignore-feed <name>',
-      'go on although this feed is behind, and forget it; with an asterisk after CALLER/, all feeds of that caller; repeatable',
+      'archive even if this feed is behind, and make the cluster forget the feed; CALLER/ followed by an asterisk means all feeds of that caller; repeatable',
       addValue,
     )
     .option(
       '--ignore-ledger <number>',
-      "go on although this ledger's institution has an open day, or can't be read; repeatable",
+      "archive even if this ledger's institution has an open business day, or its control records can't be read; repeatable",
       addValue,
     )
     .addHelpText('after', PLACE_HELP);
@@ -77,7 +82,7 @@ async function archive(flags: Flags): Promise<void> {
           `${confirm} is not the code of the base of ${timeText(horizon.time)}`,
           {
             code: 'confirmation_differs',
-            hint: '--dry-run prints what would go, with its code',
+            hint: '--dry-run prints what would be deleted, and the code to confirm it',
           },
         );
       await client.archive(horizon, { ignoredFeeds, ignoredLedgers, dryRun: true });
@@ -111,7 +116,7 @@ async function archive(flags: Flags): Promise<void> {
     printOut(
       flags,
       { ok: true, done, ...plan },
-      `${end}; 'evenkeel status' shows how far deleting is.`,
+      `${end}; 'evenkeel status' shows the progress of the deletion.`,
     );
   });
 }

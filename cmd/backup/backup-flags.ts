@@ -1,4 +1,4 @@
-import { type Command, Option } from 'commander';
+import { Option } from 'commander';
 import { parsePolicy } from '../../ledger/audit/bundle/verify.mjs';
 import type { SharedStore } from '../../server/system/store/store.ts';
 import { readTextFile } from '../../server/system/text/text-file.ts';
@@ -23,19 +23,22 @@ set AWS_ENDPOINT_URL. Credentials come from AWS's usual sources, such as
 AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY.`;
 
 export const policyOption = () =>
-  new Option('--policy <file>', "what 'audit policy' printed: the cut must be signed by its keys");
+  new Option(
+    '--policy <file>',
+    "require signatures by the keys in this file, which 'audit policy' prints",
+  );
 
-export function withTo(command: Command, what: string): Command {
-  return command
-    .option(
-      '--to <point>',
-      `${what} the last cut up to this time, or that of this epoch (default: the newest)`,
-    )
-    .option(
-      '--from <base>',
-      'start from the last base up to this time, or that of this epoch; 0 is the beginning',
-    );
-}
+export const toOption = (what: string) =>
+  new Option(
+    '--to <point>',
+    `${what} the last cut up to this day or time, or the cut with this epoch number (default: the newest)`,
+  );
+
+export const fromOption = (what: string) =>
+  new Option(
+    '--from <base>',
+    `${what} the last base up to this day or time, or the base with this epoch number; 0 means from the beginning, without a base`,
+  );
 
 /**
  * Parses `--to` into the backup increment (cut) to stop at; null means the newest. A day includes

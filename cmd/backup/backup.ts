@@ -19,13 +19,14 @@ import {
 } from '../options/backup-keys.ts';
 import { addAccessLogs } from './access-logs.ts';
 import {
+  fromOption,
   onBackup,
   PLACE_HELP,
   parseCut,
   pointOf,
   policyOf,
   policyOption,
-  withTo,
+  toOption,
 } from './backup-flags.ts';
 import { addBase, addCopiedBase, type BaseFlags, listObsolete, withBases } from './bases.ts';
 import { confirmCut } from './confirm.ts';
@@ -48,30 +49,35 @@ interface Flags extends BaseFlags {
 export function register(program: Command): void {
   const command = program
     .command('backup <place>')
-    .addOption(policyOption())
+    .optionsGroup('To add a cut (the default mode):')
     .option(
       '--max-rate <n>',
-      'records a second, 10,000 or more; a transfer has one to three (default: 40000, or four times the rate since the last cut)',
-    )
-    .addOption(
-      new Option('--list', 'only list the cuts and bases of the backup').conflicts([
-        'verify',
-        'policy',
-      ]),
+      "copy at most this many records a second, 10,000 or more; a transfer has one to three records (default: 40000, or four times the cluster's rate since the last cut if that is higher)",
     )
     .addOption(
       new Option(
         '--access-log',
-        "also store the servers' access logs, which then delete their old files",
+        "also store the servers' access logs; the servers then delete their old access log files",
       ).conflicts(['list', 'verify', 'base', 'copyBase', 'forgetBefore']),
     )
-    .option('--verify', 'only check every file of the cuts and bases against the signed hashes')
-    .option('--deep', 'with --verify: also make each base anew, and compare')
+    .optionsGroup('To list the backup:')
+    .addOption(new Option('--list', 'list the cuts and bases').conflicts(['verify', 'policy']))
+    .optionsGroup('To verify the backup:')
+    .option('--verify', 'check every file of the cuts and bases against the signed hashes')
+    .option(
+      '--deep',
+      'with --verify: also rebuild each base from the cuts, and compare it with the stored base',
+    )
+    .addOption(toOption('with --verify: stop at'));
+  withBases(command)
+    .optionsGroup('For several modes:')
+    .addOption(policyOption())
+    .addOption(fromOption('with --verify, --base or --copy-base: start from'))
     .addOption(identityOption())
     .addHelpText('after', PLACE_HELP);
   for (const option of recipientOptions())
     command.addOption(option.conflicts(['list', 'verify', 'forgetBefore']));
-  withConnection(withTo(withBases(command), 'with --verify:'), WAIT_SECONDS).action(
+  withConnection(command.optionsGroup('Options:'), WAIT_SECONDS).action(
     (place: string, flags: Flags) => {
       if (!flags.base && (flags.before ?? flags.keepCodes ?? flags.keepIds) !== undefined)
         throw new MisuseError('--before, --keep-codes and --keep-ids go with --base');
@@ -131,7 +137,7 @@ async function add(place: string, flags: Flags): Promise<void> {
   for (const key of recipients?.keys ?? []) {
     if (readers.includes(key)) continue;
     console.error(
-      `${shortKey(key)} can't decrypt all earlier cuts, so it can't restore this backup; begin one in a new place for it`,
+      `${shortKey(key)} can't decrypt all earlier cuts, so it can't restore this backup; to use this key, begin a backup in a new place`,
     );
   }
   const accessLogFiles =
@@ -184,7 +190,9 @@ async function verify(place: string, flags: Flags): Promise<void> {
   const fromEpoch = chain.base?.epoch ?? 0;
   const { cluster: clusterId, epoch, time } = last.about;
   if (identities !== undefined && !encrypted)
-    console.error(`${place} is not encrypted: whoever can read it has all books`);
+    console.error(
+      `${place} is not encrypted: anyone who can read its files can read all the books`,
+    );
   const byPolicy = policy !== null;
   if (flags.json)
     console.log(

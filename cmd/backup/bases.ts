@@ -32,27 +32,38 @@ export function withBases(command: Command): Command {
   const only = (flags: string, description: string, ...others: string[]): Option =>
     new Option(flags, description).conflicts(['list', 'verify', 'maxRate', ...others]);
   return command
-    .addOption(only('--base', 'only make a base, from which restores can start; asks no server'))
+    .optionsGroup('To make a base (a full backup):')
+    .addOption(
+      only(
+        '--base',
+        'make a base from the stored cuts, so that a restore can start from it; contacts no server',
+      ),
+    )
     .option(
       '--before <date>',
-      'with --base: at the last cut before this time, or that of this epoch (default: the newest)',
+      'with --base: make the base at the last cut before this day or time, or at the cut with this epoch number (default: the newest)',
     )
     .option(
       '--keep-codes <list>',
-      'with --base: also keep transfers with these codes, such as 6,100-199',
+      'with --base: also keep transfers with these codes when archiving, such as 6,100-199',
     )
-    .option('--keep-ids', 'with --base: retire no ids; for ids that do not begin with their time')
+    .option(
+      '--keep-ids',
+      'with --base: do not retire old transfer ids; use it if your ids do not begin with a timestamp',
+    )
+    .optionsGroup('To start a backup in a new place:')
     .addOption(
       only(
         '--copy-base <place>',
-        "only begin this place with another's base, less the notes that the cluster has erased",
+        'start a new backup with a base copied from this old backup; notes that the cluster has erased are left out',
         'base',
       ),
     )
+    .optionsGroup('To find old folders that you can delete:')
     .addOption(
       only(
         '--forget-before <base>',
-        'only name the folders that this base makes unnecessary',
+        'list the folders that a restore from this base does not need; give an epoch number, or a day or time for the last base before it; deletes nothing',
         'base',
         'copyBase',
         'from',
@@ -120,7 +131,7 @@ export async function listObsolete(place: string, flags: BaseFlags): Promise<voi
       job.onWarning("no signature covers this base: check it with 'backup --verify --deep' first");
     if (chain.base !== null && chain.last.about.registry.horizon === undefined)
       job.onWarning(
-        "the cluster has archived nothing: without these folders a restore lacks history that the servers still have, and 'archive' refuses this place",
+        "the cluster has archived nothing: without these folders a restore would be missing history that the servers still have, and 'archive' would refuse this backup",
       );
     return foldersBefore(chain, job.onProgress);
   });

@@ -24,6 +24,6 @@ export async function confirmCut(flags: ServersFlags, time: string): Promise<voi
   calls.close();
   if (failure !== undefined)
     console.error(
-      `the cut is stored, but can't be archived before the next run, since the cluster was not told: ${failure.message}`,
+      `the cut is stored, but the cluster was not told, so its transfers can't be archived until after the next backup run: ${failure.message}`,
     );
 }

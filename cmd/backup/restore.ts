@@ -16,13 +16,14 @@ import { addAdminOrToken, withServices } from '../init/service-flags.ts';
 import { identitiesIn, identityOption } from '../options/backup-keys.ts';
 import {
   type BackupFlags,
+  fromOption,
   onBackup,
   PLACE_HELP,
   parseCut,
   pointOf,
   policyOf,
   policyOption,
-  withTo,
+  toOption,
 } from './backup-flags.ts';
 import { planOnMachines } from './new-cluster.ts';
 
@@ -45,23 +46,28 @@ interface Flags extends BackupFlags, Partial<Omit<LayoutFlags, 'units' | 'spareU
  */
 export function register(program: Command): void {
   const command = program.command('restore <place>');
-  withTo(command, 'restore')
+  command
+    .addOption(toOption('restore'))
+    .addOption(fromOption('start from'))
     .option('--into <dir>', 'a new or empty folder for the cluster', 'evenkeel-data')
     .addOption(policyOption())
     .addOption(identityOption())
     .option(
       '--server <place>',
-      "as for 'init', once for each server (without: a folder for 'up')",
+      "a server of the new cluster, written as for 'init'; repeat it for each server (default: a local cluster for 'up')",
       addValue,
       [],
     )
     .option(
       '--administrator <name>',
-      `as for 'init' (default: the former ones, or else ${DEFAULT_ADMINISTRATOR})`,
+      `an administrator, as for 'init' (default: the former administrators, or else ${DEFAULT_ADMINISTRATOR})`,
       addAdminOrToken,
     )
-    .option('--config-dir <dir>', `as for 'init' (default: ${CONFIG_DIR})`)
-    .option('--data-dir <dir>', `as for 'init' (default: ${DATA_DIR})`);
+    .option(
+      '--config-dir <dir>',
+      `where each machine will have its configuration (default: ${CONFIG_DIR})`,
+    )
+    .option('--data-dir <dir>', `where each machine will keep its data (default: ${DATA_DIR})`);
   withServices(command).option('--json', 'print JSON').addHelpText('after', PLACE_HELP).action(run);
 }
 

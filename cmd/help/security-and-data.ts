@@ -54,7 +54,7 @@ export const DATA_HELP: Readonly<Record<string, HelpText>> = {
   ],
   'access revoke-name': [
     'lock a name out, as when someone leaves',
-    "Delete all grants of a name, and have every server refuse it, whatever its groups or a server's configuration allow.",
+    "Delete all grants of a name, and make every server refuse the name, even if its groups or a server's configuration would allow it.",
     'access revoke-name cert:ann',
   ],
   'access list': [
@@ -85,7 +85,7 @@ export const DATA_HELP: Readonly<Record<string, HelpText>> = {
   ],
   'access log': [
     'read or verify the access log',
-    'List who did what, from the access logs of all servers: refused calls, blocks, orders to a bank, the calls of operators, auditors and administrators, and the transfers and reads of logged grants.',
+    'List who did what, from the access logs of all servers: refused calls, blocks, orders to a bank, the calls of operators, auditors and administrators, and the transfers and reads made under grants that are logged.',
     'access log --from 2026-01-31 --who cert:cards',
     'access log --transfer 100',
     'access log --customer 7 --backup backups',
@@ -110,18 +110,18 @@ export const DATA_HELP: Readonly<Record<string, HelpText>> = {
   ],
   'audit prove transfer': [
     'prove that a transfer was booked',
-    'Write the proof that a transfer is in the books, exactly as it was booked. An archived transfer needs --backup: its record is taken from there, and proved against the newest checkpoint.',
+    'Write the proof that a transfer is in the books, exactly as it was booked. An archived transfer needs --backup: its record is read from the backup, and proved against the newest checkpoint.',
     'audit prove transfer 100 proof',
     'audit prove transfer 100 proof --backup /backups/retail --from 2026-01-01 --to 2026-01-31',
   ],
   'audit prove balance': [
     "prove an account's balance",
-    "Write the proof of an account's balance at an epoch, at the end of a business day, or at a time. It prints the --to with which to verify it.",
+    "Write the proof of an account's balance at an epoch, at the end of a business day, or at a time. The command prints the value of --to that the verifier needs.",
     'audit prove balance 2 proof --at 2026-01-31',
   ],
   'audit prove statement': [
     'prove that a statement is complete',
-    'Write the proof that a statement has all postings of an account in a period, and of the balance that results.',
+    'Write the proof that a statement has all postings of an account in a period. The proof also covers the resulting balance.',
     'audit prove statement 2 proof --from 2026-01-01 --to 2026-01-31',
   ],
   'audit prove trial-balance': [
@@ -136,7 +136,7 @@ export const DATA_HELP: Readonly<Record<string, HelpText>> = {
   ],
   'audit verify': [
     'verify a bundle',
-    'Verify a bundle, without a cluster. Exits with 0 if it is verified, 1 if it fails, 2 on wrong usage, and 3 if it is only self-consistent because no --policy says whose signatures count.',
+    'Verify a bundle, without a cluster. Exits with 0 if it is verified, 1 if it fails, and 2 on wrong usage. Without --policy, which says whose signatures to trust, a bundle can only be shown to be self-consistent, and the exit code is then 3.',
     'audit verify books --policy policy.txt',
     'audit verify books --policy policy.txt --from 2026-01-01 --to 2026-12-31 --csv papers',
   ],
@@ -147,12 +147,12 @@ export const DATA_HELP: Readonly<Record<string, HelpText>> = {
   ],
   'audit labels': [
     "print names for auditors' working papers",
-    "Print the accounts' IBANs and numbers, and the institutions' charts of accounts, for 'audit verify --labels'. The working papers mark those that no proof binds.",
+    "Print the accounts' IBANs and numbers, and the institutions' charts of accounts, for 'audit verify --labels'. The working papers mark the labels that no proof covers.",
     'audit labels > labels.jsonl',
   ],
   'audit witness': [
     'have an outside witness cosign the logs',
-    'Have a witness that the bank does not run cosign the audit logs, by the C2SP tlog-witness protocol. It refuses a second history, so all auditors who trust it see the same books. No booking waits for it.',
+    'Have a witness that the bank does not run cosign the audit logs, by the C2SP tlog-witness protocol. The witness refuses to cosign a conflicting history, so all auditors who trust it see the same books. Bookings never wait for the witness.',
     'audit witness https://witness.example.com --every 10m',
     'audit witness https://witness.example.com --bundle books -o seen.json',
   ],
@@ -179,12 +179,12 @@ export const DATA_HELP: Readonly<Record<string, HelpText>> = {
   ],
   'audit retire-key': [
     'destroy the secrets that no longer sign',
-    "Rewrite the secret files without the secrets that 'audit rotate-keys' has replaced, and check that no server still has them. What they have signed so far still verifies, and nothing later.",
+    "Rewrite the secret files without the secrets that 'audit rotate-keys' has replaced, and check that no server still has them. Signatures that the old keys have made so far stay valid. Any later signature by those keys is refused.",
     'audit retire-key /etc/evenkeel/audit-secret.txt',
   ],
   backup: [
     'back up a running cluster',
-    'Add a consistent cut of all units to a backup while the cluster runs. Only what is new since the last cut is transferred. With --base, add a base instead, from which a restore can start without the cuts before it.',
+    'Back up a running cluster. Each run adds a cut: an increment with the records that are new since the last cut, consistent across all units. Each of --list, --verify, --base, --copy-base and --forget-before selects another mode.',
     'backup /backups/retail',
     'backup /backups/retail --base --before 2027-01-01',
     'backup s3://backups/retail --verify --policy policy.txt',
@@ -197,20 +197,20 @@ export const DATA_HELP: Readonly<Record<string, HelpText>> = {
   ],
   archive: [
     'delete old transfers that the backup holds',
-    "Verify that the backup holds all records up to a date, and have all servers delete those transfers. The backup needs a base at that cut ('evenkeel backup --base'). Without --confirm it prints what would go and stay, with a code, and changes nothing. A horizon can't be taken back.",
+    "Verify that the backup holds all records up to a date, and have all servers delete those transfers. The backup needs a base at that cut ('evenkeel backup --base'). Without --confirm the command changes nothing: it prints what would be deleted and kept, and the code for --confirm. Archiving can't be undone.",
     'archive --before 2027-01-01 --backup /backups/retail --dry-run',
     'archive --before 2027-01-01 --backup s3://backups/retail --policy policy.txt --confirm 3f9c2a71d04e',
   ],
   promote: [
     'carry on with one server after the loss of a city',
-    'Make a stopped server that holds all units the founder of a new cluster, after all other servers are lost. Without --confirm it prints what would be kept and lost, with a code, and changes nothing. If it is interrupted, run the same command again.',
+    'After all other servers are lost, make the surviving server the first server of a new cluster. The server must be stopped, and must hold all units. Without --confirm the command changes nothing: it prints what would be kept and lost, and the code for --confirm. If it is interrupted, run the same command again.',
     'promote --config /etc/evenkeel/config.json',
     "promote --config /etc/evenkeel/config.json --confirm 3f9c2a71d04e --reason 'Hangzhou is flooded'",
     'promote --config /etc/evenkeel/config.json --when-alone 30s',
   ],
   salvage: [
     'find and book what a promotion or a rollback has lost',
-    'Read the data folders of lost servers, and list each account and transfer from a minute before the cut on as present, missing, different or replaced in the promoted cluster. Without --report, do the same for a server whose history has diverged from the running cluster.',
+    'Compare the data folders of lost servers with the promoted cluster. Each account and transfer is listed as present, missing, different or replaced. The list starts one minute before the cut, the point up to which the promotion kept the log. Without --report, do the same for a server whose history has diverged from the running cluster.',
     'salvage /mnt/hz1/data /mnt/hz2/data --report report.json',
     'salvage /mnt/hz1/data /mnt/hz2/data --report report.json --book',
     'salvage /mnt/hz1/data --report report.json --bundle lost --secret audit-secret.txt',
@@ -218,13 +218,13 @@ export const DATA_HELP: Readonly<Record<string, HelpText>> = {
   ],
   'verify-books': [
     'check books on disk',
-    "Recompute the books of one unit from its transfers, and report the first difference. Given a server's data folder instead of a file, it checks all units there, on all cores. It only reads, so the server may be running. Exits with 1 if there is a difference, and with 3 if a file could not be read.",
+    "Recompute the books of one unit from its transfers, and report the first difference. Given a server's data folder instead of a unit's file, it checks all units there, on all cores. It only reads, so the server may be running. Exits with 1 if there is a difference, and with 3 if a file could not be read.",
     'verify-books /var/lib/evenkeel',
     'verify-books /var/lib/evenkeel/books/unit-1.sqlite',
   ],
   feed: [
     'stream events to PostgreSQL, Kafka or Parquet',
-    "Deliver every event to a target, in the order of its unit. The target stores the feed's position, so a feed that is started again continues where it stopped.",
+    "Deliver every event to a target. The events of each unit arrive in order. The target stores the feed's position, so a feed that is started again continues where it stopped.",
     'feed postgres://feed@db.bank.example:5432/warehouse',
     'feed ./lake --until now',
   ],

@@ -61,6 +61,6 @@ async function read({ address, calls }: LoggingServer, file: AccessLogFile): Pro
   }
   if (leftBytes === 0 && FILE_NAME.test(file.name)) return Buffer.concat(pages);
   const text =
-    "access_log_failed: a file is not as the server has listed it; run 'evenkeel access log --verify'";
+    "access_log_failed: a file does not match the server's list of its files; run 'evenkeel access log --verify'";
   throw new EvenkeelError('access_log_failed', text);
 }

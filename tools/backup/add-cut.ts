@@ -123,7 +123,7 @@ export async function addCut(options: AddCutOptions): Promise<AddedCut> {
       }
       const [, unit, kind] = UNIT_FILE.exec(path) ?? [];
       const check = checks[Number(unit) - 1];
-      if (check === undefined) throw unfit(`no cut has a file '${path}'`);
+      if (check === undefined) throw unfit(`'${path}' is not a valid file name in a cut`);
       if (kind === 'block') {
         done += check.add({ ...sideFiles, block: content }).records.length / AUDIT_RECORD_WORDS;
         sideFiles = {};
@@ -177,5 +177,8 @@ function endedEarly(path: string): EvenkeelError {
 }
 
 function unfit(what: string): EvenkeelError {
-  return new EvenkeelError('cut_unfit', `cut_unfit: ${what}; ask another server, of this release`);
+  return new EvenkeelError(
+    'cut_unfit',
+    `cut_unfit: ${what}; use another server, one that runs the same release as this command`,
+  );
 }

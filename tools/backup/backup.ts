@@ -61,7 +61,7 @@ export class Backup {
     if (left !== undefined)
       throw otherRecipients(
         `${shortKey(left)} could not restore from the new files`,
-        'give it too, with --recipient',
+        'give that key too, with --recipient',
       );
   }
 
@@ -84,7 +84,7 @@ export class Backup {
       const base = await folders.findAncestor(last, (one) => one.isBase && isUpTo(one, start));
       if (base !== undefined) return base.epoch;
       const what = `${this.store.name} has no such base that leads to the cut of ${last.time}`;
-      throw noBase(what, "'evenkeel backup --list' shows all, and --base makes one");
+      throw noBase(what, "'evenkeel backup --list' shows all bases, and --base makes one");
     }
     if (start === 'horizon' && horizon !== undefined && (await this.hasBaseAt(horizon)))
       return horizon;

@@ -94,7 +94,7 @@ export class BaseBackup {
     } catch (error) {
       if ((value?.format ?? 0) > BASE_FORMAT)
         throw backupForeign(`${cut.folder} has a later format`, 'use the release that made it');
-      throw baseDiffers(cut.folder, `${BASE_FILE} is malformed, or of another cut`, error);
+      throw baseDiffers(cut.folder, `${BASE_FILE} is malformed, or belongs to another cut`, error);
     }
   }
 
@@ -164,7 +164,7 @@ export function decodeChunks(words: Uint32Array): BooksChunk[] {
 export function chunksIn(file: BaseFile): BooksChunk[] {
   const chunks = decodeChunks(decompress(file.path, file.bytes));
   if (baseFileHash(chunks) === file.hash) return chunks;
-  throw baseDiffers(file.path, `it is not as ${BASE_FILE} lists it`);
+  throw baseDiffers(file.path, `it does not match its entry in ${BASE_FILE}`);
 }
 
 /**

@@ -106,7 +106,7 @@ export class BackupCut {
    */
   check(path: string, fingerprint: string): void {
     if (this.files.get(path) === fingerprint) return;
-    throw backupChanged(`${this.folder}/${path} is not as ${CutFile.manifest} lists it`);
+    throw backupChanged(`${this.folder}/${path} does not match its entry in ${CutFile.manifest}`);
   }
 
   /**
@@ -178,7 +178,10 @@ async function signedBy(
   try {
     await check(parsePolicy(stored));
   } catch (error) {
-    throw backupChanged(`the signatures of ${name} don't hold: ${(error as Error).message}`, error);
+    throw backupChanged(
+      `the signatures of ${name} are not valid: ${(error as Error).message}`,
+      error,
+    );
   }
   if (trusted === null) return;
   await check(parsePolicy(trusted)).catch((error: unknown) => {

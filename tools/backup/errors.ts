@@ -34,7 +34,7 @@ export function baseDiffers(folder: string, what: string, cause?: unknown): Even
 }
 
 export function restoreFailed(what: string, cause: unknown): EvenkeelError {
-  const text = `restore_failed: ${what}: ${(cause as Error).message}; see that --into, or TMPDIR for bases, names a folder with enough free space that this user may write, and check the backup with 'evenkeel backup --verify'`;
+  const text = `restore_failed: ${what}: ${(cause as Error).message}; make sure that the folder of --into (for a base, TMPDIR) has enough free space and is writable by this user, and check the backup with 'evenkeel backup --verify'`;
   return new EvenkeelError('restore_failed', text, { cause });
 }
 
@@ -43,6 +43,6 @@ export function restoreFailed(what: string, cause: unknown): EvenkeelError {
  * `backup_changed` because the backup may be intact and the policy wrong.
  */
 export function backupUnsigned(what: string, cause: unknown): EvenkeelError {
-  const text = `backup_unsigned: ${what} is not signed as the policy asks: ${(cause as Error).message}; use what 'evenkeel audit policy' printed for this cluster at the time of the cut, which changes with each key rotation and each new server. If you did, the cut is forged`;
+  const text = `backup_unsigned: ${what} is not signed as the policy requires: ${(cause as Error).message}; use the policy that 'evenkeel audit policy' printed for this cluster at the time of the cut. The policy changes with each key rotation and each new server. If you did use that policy, the cut is forged`;
   return new EvenkeelError('backup_unsigned', text, { cause });
 }

@@ -108,8 +108,8 @@ export class CutFolders {
     throw cutShort(
       `the cut of ${wanted.time} has no ${lastFileOf(wanted)}: the backup run was interrupted or is under way, or files were lost since`,
       before === undefined
-        ? 'there is no complete one before it'
-        : `--to ${before.epoch} selects the complete one before it, of ${before.time}`,
+        ? 'there is no complete cut before it'
+        : `--to ${before.epoch} selects the last complete cut before it, of ${before.time}`,
     );
   }
 
@@ -159,7 +159,9 @@ export class CutFolders {
     const base = folders.find(({ isBase }) => isBase);
     throw cutShort(
       what,
-      base ? `put it back, or do without the records up to it: --from ${base.epoch}` : PUT_BACK,
+      base
+        ? `put the cut back, or start from a later base, without the records before that base: --from ${base.epoch}`
+        : PUT_BACK,
     );
   }
 }

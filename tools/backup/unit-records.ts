@@ -64,7 +64,7 @@ export class CutVerifier {
     const block = decodeBlock(wordsOf(files.block));
     if (block === null) throw backupChanged(`${name} is malformed`);
     const notes = notesOf(block.records, wordsOf(files.notes));
-    if (notes === null) throw backupChanged(`the notes of ${name} don't fit their hashes`);
+    if (notes === null) throw backupChanged(`the notes of ${name} don't match their hashes`);
     const erasures = erasuresOf(block.records, notes, this.#frontier.size);
     if (Buffer.compare(bytesOf(erasures), bytesOf(wordsOf(files.erasures))) !== 0) {
       throw backupChanged(`the list of erasures of ${name} does not agree with its records`);

@@ -38,8 +38,11 @@ export async function copyBase(
   const { base } = chain;
   const { onProgress, onWarning } = options;
   if (base === null) {
-    const what = `the newest cut in ${chain.backup.store.name} has no horizon whose base is there`;
-    throw noBase(what, 'name a base with --from. A cluster that has archived nothing needs none');
+    const what = `the newest cut in ${chain.backup.store.name} has no horizon, or the base at its horizon is missing`;
+    throw noBase(
+      what,
+      'name a base with --from. A cluster that has archived nothing needs no base',
+    );
   }
   const { before, readers } = await lastCut(store, recipients?.keys ?? []);
   if (before !== null && before.cluster !== '')

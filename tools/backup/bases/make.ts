@@ -176,7 +176,7 @@ async function planOf(
     if (!covers(rules, rule)) rules.push({ ...rule, since: prior?.time ?? '0' });
   }
   if (rules.length > KEEP_RULES_MAX) {
-    const text = `too_many_rules: a base keeps at most ${KEEP_RULES_MAX} ranges of codes, and this one would have ${rules.length}; join some`;
+    const text = `too_many_rules: a base keeps at most ${KEEP_RULES_MAX} ranges of codes, and this one would have ${rules.length}; merge some ranges in --keep-codes`;
     throw new EvenkeelError('too_many_rules', text);
   }
   const idsFromMs = prior?.idsFromMs ?? Math.max(0, (await firstAccountMs(chain, ms)) - DAY_MS);
@@ -210,7 +210,7 @@ function assertTimedIds(built: readonly BuiltUnit[]): void {
   const ids = built.reduce((sum, unit) => sum + unit.ids, 0);
   const others = built.reduce((sum, unit) => sum + unit.untimedIds, 0);
   if (2 * others <= ids) return;
-  const text = `ids_not_timed: ${others} of ${ids} transfer ids don't begin with their time, so retiring ids would save little, and refuse some new ones by chance; give --keep-ids`;
+  const text = `ids_not_timed: ${others} of ${ids} transfer ids don't begin with their time, so retiring ids would save little space, and would cause some new ids to be refused at random; give --keep-ids`;
   throw new EvenkeelError('ids_not_timed', text);
 }
 

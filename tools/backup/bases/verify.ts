@@ -88,7 +88,10 @@ export async function foldersBefore(chain: BackupChain, onProgress: OnProgress):
   const horizon = last.about.registry.horizon?.epoch;
   if (horizon !== undefined && horizon < base.epoch) {
     const what = `the cluster has archived only up to epoch ${horizon}, and needs the cuts from there on`;
-    throw noBase(what, `give ${horizon}, or archive up to this base and back up first`);
+    throw noBase(
+      what,
+      `give ${horizon} to --forget-before, or first archive up to this base and run a backup`,
+    );
   }
   await checkBase(chain, base, onProgress);
   const older = backup.folders.all.filter(
@@ -125,7 +128,10 @@ async function remake(chain: BackupChain, base: BaseBackup, onProgress: OnProgre
       }
       for await (const one of base.filesOf(unit)) stored.add(chunksIn(one));
       if (made.finish() === stored.finish()) continue;
-      throw baseDiffers(base.cut.folder, `unit ${unit} is not what its records lead to`);
+      throw baseDiffers(
+        base.cut.folder,
+        `unit ${unit} differs from the result of replaying its records`,
+      );
     }
   });
 }

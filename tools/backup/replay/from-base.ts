@@ -52,7 +52,7 @@ export function checkSeal(file: CheckedFile, hasher: Hasher, { end, horizon }: U
   if (size !== end.size || roots.some((root) => toBase64(root) !== end.root))
     throw new Error('its seal is not the signed one');
   if ([base.horizon.words, reader.horizon].some((words) => words?.join() !== horizon.join()))
-    throw new Error('its books have another horizon than its manifest');
+    throw new Error('its books and its manifest have different horizons');
 }
 
 /** Yields the stored row of each transfer that is still pending in this unit's database. */

@@ -34,7 +34,7 @@ const isPort = (path: string): boolean => PORTS.some((port) => port === path);
 const ADMINISTRATORS = 'access.administrators';
 const UNRECORDED: DroppedSetting = {
   what: 'settings',
-  text: "this cut was made by a release that kept none: set 'survive', the number of replicas, leader weights, limits of units, the configured administrators, the console, tokens and any tuning again",
+  text: "this cut was made by a release that did not back up settings: set 'survive', the number of replicas, leader weights, limits of units, the configured administrators, the console, tokens and any tuning again",
 };
 /**
  * Settings that a restore always drops, each with its advice, because the new cluster has a new CA
@@ -187,7 +187,7 @@ function missingFiles(group: readonly Setting[]): DroppedSetting[] {
     .filter(([path]) => path.endsWith('File'))
     .map(([what, file]) => ({
       what,
-      text: `the setting is kept, but the backup lacks the file: put ${String(file)} on each machine before its server starts`,
+      text: `the setting is kept, but the backup does not contain the file: put ${String(file)} on each machine before its server starts`,
     }));
 }
 
@@ -199,11 +199,11 @@ function carryLayout(
   const survives = new Set(zones.map(({ city }) => city)).size > 1 ? settings.survives : 'zone';
   if (survives !== settings.survives) {
     const text =
-      "it was city, and all new servers are in one: add some in another city, and run 'evenkeel survive city'";
+      "it was city, but all new servers are in one city: add servers in another city, and run 'evenkeel survive city'";
     dropped.push({ what: 'survive', text });
   }
   if (settings.arbiter !== undefined) {
-    const text = `it was ${settings.arbiter}, and without one the loss of either city stops the cluster: 'evenkeel survive city --arbiter' sets it`;
+    const text = `it was ${settings.arbiter}, and without an arbiter the loss of either city stops the cluster: 'evenkeel survive city --arbiter' sets it`;
     dropped.push({ what: 'arbiter', text });
   }
   if (servers === undefined && settings.copies > zones.length)
@@ -224,7 +224,7 @@ function carryLayout(
     dropped.push({ what: 'unitLimit', text });
   }
   if (settings.waitingRequests > 0) {
-    const text = `${settings.waitingRequests} waited for a second person: ask for them again`;
+    const text = `${settings.waitingRequests} were waiting for a second person's approval: make these requests again`;
     dropped.push({ what: 'requests', text });
   }
   return { survives, dropped };
@@ -232,7 +232,7 @@ function carryLayout(
 
 function lostRights({ access }: ConfigInput, settings: CutSettings): DroppedSetting[] {
   if (settings.rightsInForce) return [];
-  const text = `none were in force, and now they are: ${access!.administrators!.join(', ')} must grant programs their roles`;
+  const text = `grants were not enforced in the former cluster, but are in the new one: ${access!.administrators!.join(', ')} must grant programs their roles`;
   return [{ what: 'rights', text }];
 }
 
@@ -247,6 +247,6 @@ function lostSecondPerson(
   const granted = registry.grants.filter(({ role }) => role === 'administrator');
   const all = new Set([...access!.administrators!, ...granted.map(({ name }) => name)]);
   if (!registry.fourEyes || all.size > 1) return [];
-  const text = `four eyes are in force, and ${[...all].join()} is the only one: add a second to each configuration`;
+  const text = `four eyes are in force, and ${[...all].join()} is the only administrator: add a second administrator to each configuration`;
   return [{ what: ADMINISTRATORS, text }];
 }

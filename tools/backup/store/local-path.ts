@@ -31,7 +31,7 @@ export function whyNotLocal(
   const mounted = mountOf(path, tables.mounted);
   if (wanted === null || mounted === null || mounted.point.length >= wanted.point.length)
     return null;
-  return `${path} lies in ${wanted.point}, which ${tables.wanted} lists and which is not mounted; mount it`;
+  return `${path} is under ${wanted.point}, which is listed in ${tables.wanted} but is not mounted; mount it`;
 }
 
 /**
