@@ -45,10 +45,13 @@ export function register(program: Command): void {
       "the feed's name, which distinguishes feeds into the same target",
       'evenkeel',
     )
-    .option('--from <time>', "a new target begins at that day or time, or 'now' (default: all)")
+    .option(
+      '--from <time>',
+      "for a new target: begin at this day or time, or 'now' (default: all events)",
+    )
     .option(
       '--notes',
-      "add the transfers' notes and their erasures; the target then always needs this",
+      "add the transfers' notes and their erasures; every later run into this target then needs --notes too",
     )
     .addOption(
       new Option(
@@ -112,7 +115,7 @@ function checkFlags({ name, from, metricsListen }: Flags): { readonly after: big
   checkListen('--metrics-listen', metricsListen);
   const after = afterOf(from === 'now' ? undefined : (from ?? '0'));
   if (after / NS_PER_MS > Date.now() + AHEAD_DAYS_MAX * DAY_MS)
-    throw new MisuseError(`--from may lie up to ${AHEAD_DAYS_MAX} days ahead, got '${from}'`);
+    throw new MisuseError(`--from may be at most ${AHEAD_DAYS_MAX} days ahead, got '${from}'`);
   return { after };
 }
 

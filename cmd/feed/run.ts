@@ -87,7 +87,7 @@ function loggerOf(
       else if (positions.size > 0) progress.note("continuing from the target's position");
       else progress.note(`beginning at ${begin}`);
       if (!wasOpen && display.isFromGiven && after !== from)
-        progress.note(`--from counts for a new target only, and this one began at ${begin}`);
+        progress.note(`--from applies only to a new target, and this target began at ${begin}`);
       for (const warning of warnings) progress.note(`warning: ${warning}`);
       wasOpen = true;
       loggedMs.delete('target_failed');

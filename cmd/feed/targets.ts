@@ -35,7 +35,7 @@ const GATHER_MS_MAX = DAY_MS;
 const KINDS: readonly TargetKind[] = [
   {
     form: 'postgres://USER@HOST:PORT/DATABASE',
-    what: 'tables in the schema that --name gives',
+    what: 'tables in the schema named by --name',
     matches: /^postgres(ql)?:\/\//,
     addFlags: (command) =>
       command.option(
@@ -58,11 +58,15 @@ const KINDS: readonly TargetKind[] = [
   },
   {
     form: './FOLDER or s3://BUCKET/PREFIX',
-    what: 'Parquet files, in the folder that --name gives there',
+    what: 'Parquet files, in the subfolder named by --name',
     // Don't match a bare word or `kafka//host`, which are more likely typos than folders.
     matches: /^(\.{0,2}\/|\.{1,2}$|[\w-]+\/(?!\/)[^@:]*$|s3:\/\/[^/@:]+(\/|$))/,
     addFlags: (command) =>
-      command.option('--gather <time>', 'how long events may wait for their Parquet file', '5m'),
+      command.option(
+        '--gather <time>',
+        'how long to collect events, at most, before writing a Parquet file',
+        '5m',
+      ),
     prepare: async (address, { gather }) =>
       (await import('../../tools/feed/parquet/target.ts')).parquetTarget(address, {
         gatherMs: parseGather(gather!),

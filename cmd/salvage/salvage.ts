@@ -62,12 +62,18 @@ export function register(program: Command): void {
   withConnection(
     asList(program.command('salvage <folders...>'))
       .option('--report <file>', "the report of 'evenkeel promote'; omit it for a diverged server")
-      .option('--book', 'book what is missing and was committed, with the same ids')
-      .option('--include-logged', 'without --report: also book what is only logged')
+      .option(
+        '--book',
+        'book the missing accounts and transfers that were committed, with their original ids',
+      )
+      .option(
+        '--include-logged',
+        'without --report: also book events that are in the log but not known to be committed',
+      )
       .addOption(
         new Option(
           '--bundle <folder>',
-          'instead, export the lost records for an auditor',
+          'export the lost records for an auditor into this folder, instead of listing them',
         ).conflicts('book'),
       )
       .option(

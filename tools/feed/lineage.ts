@@ -66,7 +66,7 @@ export function resumePositions(
     flags.add(`--accept-lost ${lost.clusterId}`);
   }
   if (lines.length === 0) return kept;
-  const advice = `Delete them from the target, or have its readers undo them; those that are booked again will come again. Then run the feed with ${[...flags].join(' ')}. Or ${NEW_TARGET_ADVICE}`;
+  const advice = `Delete them from the target, or have its readers undo them; events that are booked again will be delivered again. Then run the feed with ${[...flags].join(' ')}. Or ${NEW_TARGET_ADVICE}`;
   const text = ['the target has events that were lost in a promotion:', ...lines, advice];
   throw new FeedError('events_lost', text.join('\n'));
 }

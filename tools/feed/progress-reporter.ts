@@ -46,7 +46,7 @@ export class ProgressReporter {
       if (signal.aborted || performance.now() - this.#warnedMs < REPEAT_MS) return;
       this.#warnedMs = performance.now();
       this.#warn(
-        `warning: the cluster has not recorded how far this feed has come, so archiving may delete events that the target lacks: ${(error as Error).message}`,
+        `warning: the cluster has not recorded this feed's position, so archiving may delete events that the target does not have yet: ${(error as Error).message}`,
       );
     }
   }

@@ -215,7 +215,7 @@ function sequenceOf(cursor: Uint8Array): bigint {
   if (cursor[0]! > CURSOR_VERSION_MAX) {
     throw new FeedError(
       'other_release',
-      'the servers give cursors of a later release: run the feed of their release',
+      'the servers return cursors of a later release: run the feed from the same release as the servers',
     );
   }
   const view = new DataView(cursor.buffer, cursor.byteOffset, cursor.byteLength);

@@ -44,7 +44,7 @@ export class LostBundle {
     this.toEpoch = newestEpoch(this.#logs);
     if (this.toEpoch > this.fromEpoch) return;
     this.close();
-    const text = `no_seal: these folders have no signed epoch after ${this.fromEpoch}, which the successor has too. So no bundle can prove a lost record, and all checkpoints of epochs that they know of still hold`;
+    const text = `no_seal: these folders have no signed epoch after ${this.fromEpoch}, and the successor has that epoch too. So no bundle can prove a lost record, and all checkpoints of epochs in these folders are still valid`;
     throw new EvenkeelError('no_seal', text);
   }
 

@@ -113,7 +113,7 @@ export async function loadOldCluster(
     .reduce((a, b) => (b.index > a.index ? b : a));
   const warnings = disks.flatMap(({ server, log }) => {
     const units = log.recovering.filter(({ copy }) => copy === 'here').map(({ id }) => id);
-    const text = `the log of server ${server} is corrupt: of units ${units.join(', ')} it gives only the books and the entries before the damage`;
+    const text = `the log of server ${server} is corrupt: for units ${units.join(', ')}, only the books and the entries before the damage can be read`;
     return units.length === 0 ? [] : [text];
   });
   const units: OldUnit[] = [];

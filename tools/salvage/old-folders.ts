@@ -77,7 +77,7 @@ export async function withOldFolders<T>(
       const text = `other_cluster: ${path} belongs to ${whose}; name the data folder of a lost server of cluster ${formerClusterId}${hint}`;
       throw new EvenkeelError('other_cluster', text);
     }
-    if (servers.has(server)) throw new MisuseError(`two folders are those of server ${server}`);
+    if (servers.has(server)) throw new MisuseError(`two folders belong to server ${server}`);
     servers.add(server);
   }
   const folders: StoppedFolder[] = [];

@@ -8,13 +8,13 @@ export const SKIP_TEXTS = {
   chain_partly_present:
     'the successor has other members of its chain, which may have been sent again with other ids',
   expired: 'it has expired, so it moves nothing',
-  needs_ledger: 'the successor lacks its ledger, or has another one under that number or name',
-  needs_account: 'the successor lacks one of its accounts, or has another one under that id',
+  needs_ledger: 'the successor is missing its ledger, or has another one under that number or name',
+  needs_account: 'the successor is missing one of its accounts, or has another one under that id',
   needs_pending_transfer:
-    'the successor lacks its pending transfer, or has another one under that id',
+    'the successor is missing its pending transfer, or has another one under that id',
   needs_compliance: 'it needs the role compliance for all ledgers',
   needs_overdrawer: 'it needs the role overdrawer for all ledgers and codes',
-  note_missing: 'its note lies in a unit that these disks lack',
+  note_missing: 'its note is stored in a unit that is not on these disks',
   account_blocked: 'the successor has blocked one of its accounts',
   loan_changed:
     'its loan has changed since; send the order to the bank again with the same id, and book none of its transfers by hand',

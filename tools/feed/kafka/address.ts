@@ -111,7 +111,7 @@ function saslOf(options: Options, user: string, isSecure: boolean): Sasl | null 
   } else if (user === '')
     refuseAddress(`sasl=${mechanism} needs a user, as in kafka+tls://USER@HOST:PORT`);
   if (!isSecure && !mechanism.startsWith('scram')) {
-    refuseAddress(`sasl=${mechanism} sends the password as it is, and so needs kafka+tls://`);
+    refuseAddress(`sasl=${mechanism} sends the password in plaintext, and so needs kafka+tls://`);
   }
   return { mechanism, user };
 }
@@ -130,7 +130,9 @@ function checkedTopic(topic: string): string {
     );
   }
   if (topic.endsWith(CURSORS_ENDING)) {
-    refuseAddress(`the topic "${topic}" ends in ${CURSORS_ENDING}, as only those for cursors may`);
+    refuseAddress(
+      `the topic "${topic}" ends in ${CURSORS_ENDING}, an ending that is reserved for the topics of cursors`,
+    );
   }
   return topic;
 }

@@ -95,6 +95,6 @@ function checkRelease(broker: string, { versions }: BrokerView): void {
   if ((versions.get('AddPartitionsToTxn') ?? -1) >= ADD_PARTITIONS_VERSION) return;
   throw new FeedError(
     'unknown_target',
-    `the broker ${broker} lacks the transactions of Kafka 2.8 and later. Upgrade the brokers`,
+    `the broker ${broker} does not support the transactions of Kafka 2.8 and later. Upgrade the brokers`,
   );
 }

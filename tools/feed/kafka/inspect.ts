@@ -113,7 +113,7 @@ function checkTopic({ name, cleanupPolicy, partitions }: Topic, wanted: Expected
 function checkCursorTopic({ name, cleanupPolicy, partitions }: Topic): void {
   if (cleanupPolicy !== 'compact') {
     refuseForm(
-      `the topic ${name} has cleanup.policy=${cleanupPolicy}, and would lose the cursors with ` +
+      `the topic ${name} has cleanup.policy=${cleanupPolicy}, and would lose the cursors over ` +
         'time. Set cleanup.policy=compact',
     );
   }
@@ -161,7 +161,7 @@ function checkCursors(cursors: KafkaFeedState, topic: Topic | null, wanted: Expe
   if (topic.partitions !== cursors.partitions && wanted.partitions === null) {
     refuseForm(
       `the topic ${name} had ${cursors.partitions} partitions and now has ${topic.partitions}, so ` +
-        'accounts would move to other ones. Let its consumers read to the end, then give ' +
+        'accounts would move to other partitions. Let its consumers read to the end, then give ' +
         `partitions=${topic.partitions}`,
     );
   }

@@ -57,7 +57,7 @@ export class LakeJournal {
     const numbers = await this.#numbers();
     if (!numbers.includes(number) && numbers.every((other) => other < number))
       throw new Error(
-        `${this.#store.name} doesn't list ${this.#pathOf(number)}, which it has taken`,
+        `${this.#store.name} doesn't list ${this.#pathOf(number)}, although it has accepted that file`,
       );
     if (numbers.some((other) => other > number)) return false;
     for (const other of numbers) if (other < number) await this.#store.remove(this.#pathOf(other));

@@ -226,7 +226,7 @@ describe('a folder is refused, and nothing is written', () => {
       "within another feed's",
       (files) => files.set('_feed/journal/_000000000001', Buffer.of()),
       'other_form',
-      /name the folder above it/,
+      /give its parent folder as the target/,
     ],
   ])('%s', async (_, change, code, message) => {
     const bucket = new Bucket();

@@ -106,7 +106,7 @@ export class Lake {
     const { clusterId, notes = false } = source;
     if ((await this.#store.names(`${META_FOLDER}/journal`)).length > 0) {
       const text = `${this.#store.name} is the folder of a feed, and can't hold another`;
-      refuseForm(`${text}: name the folder above it, and this one by --name`);
+      refuseForm(`${text}: give its parent folder as the target, and its name with --name`);
     }
     // List before reading the journal: files come after the first record, so if there is still
     // none, they are foreign.
@@ -140,7 +140,7 @@ export class Lake {
   async #publish(files: readonly DataFile[]): Promise<void> {
     const publish = async ({ path, bytes }: DataFile) => {
       if (await createOnce(this.#store, `${this.#feedName}/${path}`, bytes)) return;
-      const text = `${this.#name} has another ${path} than its journal says`;
+      const text = `${this.#name} has a file ${path} that does not match its journal`;
       const todo = `if ${META_FOLDER} was restored from a backup, feed into another folder`;
       refuseForm(`${text}: ${todo}`);
     };

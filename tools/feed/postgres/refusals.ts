@@ -55,7 +55,7 @@ export function classifyLoginError(error: Error): Error {
   }
   if (UNKNOWN_METHOD.test(message)) {
     const text =
-      'PostgreSQL asks for a login that the feed lacks, such as Kerberos: give its user scram-sha-256 or cert in pg_hba.conf';
+      'PostgreSQL asks for a login method that the feed does not support, such as Kerberos: give its user scram-sha-256 or cert in pg_hba.conf';
     return new FeedError('access_denied', text, { cause: error });
   }
   // `pg` itself refuses a server that can't prove that it knows the password.

@@ -164,7 +164,8 @@ function problemOf(
   wanted: readonly ColumnDef[],
   columns: ReadonlyMap<string, string> | undefined,
 ): string | null {
-  if (columns === undefined) return "is missing, though other names of the feed's are taken";
+  if (columns === undefined)
+    return 'is missing, although the schema has other tables or views with names that the feed uses';
   for (const [column, type] of wanted) {
     const given = columns.get(column);
     if (given === undefined) return `has no column ${column}`;

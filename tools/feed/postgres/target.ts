@@ -139,10 +139,10 @@ async function whyRefused(client: pg.Client, feedName: string, owner: string): P
   const schema = client.escapeIdentifier(feedName);
   const [state] = (await client.query(`select owner from ${schema}.feed_state`)).rows;
   if (state === undefined || state.owner === owner)
-    return new Error('the database lacks writes that it had confirmed');
+    return new Error('the database is missing writes that it had confirmed');
   return new FeedError(
     'superseded',
-    `a later feed has taken over schema ${feedName}: run one feed of a name at a time`,
+    `a later feed has taken over schema ${feedName}: run only one feed with this name at a time`,
   );
 }
 
