@@ -74,7 +74,7 @@ export function register(audit: Command): void {
     )
     .option(
       '--from <date>',
-      "the first day, in an institution a business day (default: the bundle's beginning)",
+      "the first day; in an institution's ledger, a business day (default: the bundle's beginning)",
     )
     .option('--to <date>', "the last day (default: the bundle's end)")
     .option('--look-up', "ask the running cluster for accounts' names and for business days");
@@ -105,7 +105,7 @@ async function statements(bundle: Bundle, flags: CamtFlags, begin: StartStep): P
     throw new MisuseError('--from is after --to; check their dates');
   if ((request.from ?? request.to) !== undefined && !hasRecords(bundle, flags))
     throw new MisuseError(
-      "--from and --to need --look-up, since the bundle lacks the ledger's business days",
+      "--from and --to need --look-up, because the bundle does not have the ledger's business days",
     );
   const isByName = arg?.id === null;
   const ledgers = isByName
@@ -149,11 +149,11 @@ function hasRecords({ isWhole, fromTime }: Bundle, { lookUp }: CamtFlags): boole
 function warningsOf(bundle: Bundle, flags: CamtFlags): string[] {
   const { noteFolders, isWhole, fromTime } = bundle;
   const overlap =
-    'the statements run from seal to seal, and may have bookings of the days around; give --from and --to for whole days';
+    'the statements run from seal to seal, and may include bookings of the days before and after; give --from and --to for whole days';
   const noNotes =
     'the bundle has no notes, and so no references, texts, parties or IBANs; export it with --notes';
   const partial = isWhole
-    ? 'the bundle lacks the names and control records from outside its period'
+    ? 'the bundle is missing the names and control records from outside its period'
     : 'a bundle of one account has no names, business days or earlier overdraft limit';
   return [
     ...(noteFolders === null ? [noNotes] : []),

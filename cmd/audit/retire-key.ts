@@ -25,13 +25,16 @@ export function register(audit: Command): void {
 }
 
 /**
- * Rewrites the secret files without the secrets that no longer sign, and checks that no server still has
- * them. Servers may not write their secret files, so the operator copies the result to those elsewhere.
+ * Removes the secrets that no longer sign from `files`, the secret files on this machine. Then asks
+ * every server for its keys, and throws `secret_still_held` if a server still has an old secret.
+ *
+ * A server is not allowed to write its own secret file. So the operator copies a rewritten file to
+ * the servers on other machines, and runs the command again.
  */
 async function retire(client: EvenkeelClient, files: readonly string[], flags: ConnectionFlags) {
   const { servers, units, clusterId, clusterVersion = 0 } = await client.topology();
   if (clusterVersion < CLUSTER_VERSION_MIN)
-    throw new FailedError('some server is too old for retired keys, or is down', {
+    throw new FailedError('a server is down, or its release is too old to retire keys', {
       code: 'release_too_old',
       hint: 'upgrade and start all servers first',
     });
@@ -67,7 +70,7 @@ async function retire(client: EvenkeelClient, files: readonly string[], flags: C
       `the files are rewritten, but server ${holders.join(' and ')} still has an old secret`,
       {
         code: 'secret_still_held',
-        hint: `copy ${files[0]} over the file that audit.secretFile names there, and run this again`,
+        hint: `copy ${files[0]} over the file that audit.secretFile names on each such server, and run this again`,
       },
     );
   const text = `no server has a secret older than that in line ${generation + 1} of the secret file: destroy your other copies, and give auditors what 'evenkeel audit policy' prints`;
@@ -82,9 +85,9 @@ async function keysOf(
   const calls = new AuditCalls(new UserCalls(clientCredentials(flags)));
   const ask = ({ id, address }: ClusterServer) =>
     calls.keys(address).catch((cause: Error) => {
-      throw new FailedError(`server ${id} does not tell its keys: ${cause.message}`, {
+      throw new FailedError(`server ${id} did not report its keys: ${cause.message}`, {
         code: 'server_silent',
-        hint: 'every server must drop the secret: if this one is down, start or replace it, and run this again',
+        hint: 'the old secret must be removed from every server: if this server is down, start or replace it, and run this again',
         cause,
       });
     });

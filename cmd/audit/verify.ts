@@ -23,23 +23,32 @@ export function register(audit: Command): void {
     )
     .option(
       '--other-since <checkpoint>',
-      "another auditor's checkpoint that the books must extend; it excuses no gap; repeatable",
+      "another auditor's checkpoint that the books must extend; unlike --since, it does not count as a point up to which you have audited; repeatable",
       addValue,
     )
-    .option('--strict', 'fail instead of warning if the checkpoint does not bind all that is shown')
+    .option(
+      '--strict',
+      'fail instead of warning if the bundle has data that its checkpoint does not cover',
+    )
     .option(
       '--expect <scope>',
-      "what the bundle must be, such as 'all' or 'ledger:978', without a gap after --since",
+      "the scope that the bundle must have, such as 'all' or 'ledger:978'; the bundle must also leave no gap after --since",
     )
-    .option('--trust-opening', 'with --expect: accept such a gap, because its records are archived')
-    .option('--asked <time>', 'when you asked for the bundle; an older one fails')
+    .option(
+      '--trust-opening',
+      'with --expect: accept a gap before the bundle, as when older records are archived, and take the opening balances on trust',
+    )
+    .option('--asked <time>', 'when you requested the bundle; a bundle from before that time fails')
     .option('--from <day>', 'the first business day, or the time, that the records must cover')
     .option('--to <day>', 'the last business day, or the time, at which balances are wanted')
-    .option('--csv <folder>', 'write working papers for that period into this new folder')
-    .option('--labels <file>', "with --csv: the bank's names, as 'audit labels' wrote them")
+    .option(
+      '--csv <folder>',
+      'write working papers for the period from --from to --to into this new folder',
+    )
+    .option('--labels <file>', "with --csv: the names of accounts, as 'audit labels' printed them")
     .option(
       '--control-records',
-      "with --csv: also list the transfers of 0 that store the bank's data",
+      "with --csv: also list control records, the transfers of amount 0 that store the bank's data",
     )
     .option(
       '--witnesses <file>',
@@ -47,7 +56,7 @@ export function register(audit: Command): void {
     )
     .option(
       '--witnessed <file>',
-      "what 'audit witness --bundle' wrote for this bundle; repeatable",
+      "the cosignatures that 'audit witness --bundle' wrote for this bundle; repeatable",
       addValue,
     )
     .option(
@@ -60,12 +69,12 @@ export function register(audit: Command): void {
     )
     .option(
       '--accept-lost <cluster>',
-      'accept that witnesses saw more of this former cluster than its successor has; repeatable',
+      'after a restore or promotion: accept that witnesses saw records of this former cluster that the new cluster does not have; repeatable',
       addValue,
     )
     .option(
       '--retired <cluster>',
-      "accept that this cluster's logs are not closed, because the witnesses' operators have removed them; repeatable",
+      "accept that this former cluster's logs are not closed, because the witnesses' operators have removed them; repeatable",
       addValue,
     )
     .option('--explain', 'show details of what failed')

@@ -54,9 +54,9 @@ describe('new keys', () => {
     [
       'lacks the next secret',
       keysOf('a'),
-      /server 3 ends its secret file with line 1, and this one with line 2/,
+      /server 3 ends its secret file with line 1, and this server with line 2/,
     ],
-    ['has another one', keysOf('a', 'c'), /server 3 has other lines in its secret file/],
+    ['has another one', keysOf('a', 'c'), /server 3 has a secret file whose lines differ/],
     ['does not answer', new Error('no connection'), /server 3 can't be asked.*no connection/],
   ])('reach no unit if a server %s', async (_, other, message) => {
     const { changed, rotate } = cluster(other);

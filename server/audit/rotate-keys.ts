@@ -49,8 +49,8 @@ async function assertSame(
   if (other.logKeys.join() === own.logKeys.join()) return;
   const differs =
     other.generations === own.generations
-      ? 'has other lines in its secret file than this one'
-      : `ends its secret file with line ${other.generations}, and this one with line ${own.generations}`;
-  const text = `server ${id} ${differs}: all servers need the same ones, in the same order`;
+      ? "has a secret file whose lines differ from this server's"
+      : `ends its secret file with line ${other.generations}, and this server with line ${own.generations}`;
+  const text = `server ${id} ${differs}: all servers need the same lines, in the same order`;
   throw new EvenkeelError('other_secret', `other_secret: ${text}`);
 }

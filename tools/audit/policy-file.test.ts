@@ -68,7 +68,7 @@ it('fails if one server names another key for a log', async () => {
   const split = fetchPolicy(SERVERS, async (address) =>
     address === 'b' ? { ...keysAt(address), logKeys: ['log', 'own'] } : keysAt(address),
   );
-  await expect(split).rejects.toThrow('server 2 does not name the same keys');
+  await expect(split).rejects.toThrow('server 2 reports different audit log keys');
 });
 
 const KEY_OF_D = 'evenkeel/c0ffee/hz3/server-4+key';
@@ -101,11 +101,11 @@ it.each([
   expect(policy).toContain('group zones 2 zone/hz1 zone/hz2\n');
   expect(policy).toContain('# Server 4 was down');
   expect(missingServerIds).toEqual([4]);
-  expect(notes).toEqual([expect.stringContaining('the policy lacks it')]);
+  expect(notes).toEqual([expect.stringContaining('its key is missing from the policy')]);
 });
 
 it('fails if one zone alone answers, and so never lets it sign alone', async () => {
   await expect(withFourthDown({ a: [KEY_OF_D], b: [KEY_OF_D] })).rejects.toThrow(
-    'server 3 at c does not tell its key: gone',
+    'server 3 at c did not report its key: gone',
   );
 });

@@ -98,7 +98,7 @@ export async function fetchPolicy(
       const cause = result.reason as CallError;
       if (cause.code === GrpcStatus.permissionDenied)
         throw new FailedError(cause.message, { cause });
-      const why = `server ${id} at ${address} does not tell its key: ${cause.message}`;
+      const why = `server ${id} at ${address} did not report its key: ${cause.message}`;
       absent.push({ ...server, why });
     }
   }
@@ -112,7 +112,7 @@ export async function fetchPolicy(
   const other = keys.find(({ logKeys }) => logKeys.join() !== keys[0]!.logKeys.join());
   // All responses must agree, or a single server could put a log key of its own into the policy.
   if (other !== undefined) {
-    const text = `server ${other.serverId} does not name the same keys of the logs as server ${keys[0]!.serverId}: all need the same secret file`;
+    const text = `server ${other.serverId} reports different audit log keys from server ${keys[0]!.serverId}: all servers need the same secret file`;
     throw new FailedError(text);
   }
   const witnesses = [...keys];
@@ -121,7 +121,7 @@ export async function fetchPolicy(
     const cosignerKey = rememberedKey(keys, id, zone);
     if (cosignerKey === null) {
       missingServerIds.push(id);
-      return `${why}; the policy lacks it, and refuses what it has signed: print it again when the server is back`;
+      return `${why}; its key is missing from the policy, so its signatures will be refused: print the policy again when the server is back`;
     }
     witnesses.push({ ...keys[0]!, serverId: id, zone, cosignerKey });
     return `${why}; the policy has the key that the other servers remember`;

@@ -11,7 +11,10 @@ import { auditLocations } from '../local/cluster-folder.ts';
 export function openStoppedCluster(folder: string): OpenLogs {
   const places = auditLocations(folder);
   if (!places.some(({ dataDir }) => existsSync(storeFile(dataDir, EPOCHS_LOG))))
-    throw new EvenkeelError('no_audit_log', `no_audit_log: no server in ${folder} has kept one`);
+    throw new EvenkeelError(
+      'no_audit_log',
+      `no_audit_log: no server in ${folder} has kept an audit log`,
+    );
   try {
     return openLogs(places);
   } catch (cause) {

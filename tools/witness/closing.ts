@@ -57,7 +57,7 @@ export async function withClosingKeys(
   const { logs, state } = job;
   if (formers.includes(logs.clusterId))
     throw new MisuseError(
-      `--close: ${logs.clusterId} is this cluster; name the one that it replaces`,
+      `--close: ${logs.clusterId} is this cluster; give the id of the former cluster that it replaces`,
     );
   state.closingSeed ??= randomBytes(SEED_BYTES).toString('hex');
   job.save();
@@ -149,7 +149,7 @@ function unclosable(origin: string): FailedError {
     `${origin} can't be closed: it is closed already, or neither this cluster nor the --state folder has what the witness last saw of it`,
     {
       code: 'witness_unclosable',
-      hint: "use the --state of the former cluster's job. If the logs are closed already, copy a file of --output to NAME.json.closed there. Otherwise have the witness's operator remove the former logs, and confirm it to your auditors",
+      hint: "use the --state of the former cluster's job. If the logs are closed already, copy a file that --output wrote to NAME.json.closed in the --state folder. Otherwise have the witness's operator remove the former logs, and confirm the removal to your auditors",
     },
   );
 }

@@ -54,7 +54,10 @@ export async function addCheckpoint(
   if (status === 200) return addCosignatures(witness, checkpoint, text, reply);
   const size = status === 409 && /^\d{1,16}\n?$/.test(text) ? Number(text) : null;
   if ((status === 422 || size === oldSize) && oldSize > 0)
-    throw forkError(origin, `other first ${oldSize} leaves (${witness.url} answered ${status})`);
+    throw forkError(
+      origin,
+      `a different version of the first ${oldSize} leaves (${witness.url} answered ${status})`,
+    );
   if (size !== null && size !== oldSize) return size;
   if (status === 403 || status === 404) {
     const hint =

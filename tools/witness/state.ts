@@ -122,7 +122,7 @@ export class WitnessStateFile {
     const value = parseOrNull(form, readFileSync(file, 'utf8').trim());
     if (value !== null) return value;
     const hint =
-      'put back a copy. If you delete it, the logs of former clusters may become impossible to close';
+      'restore the file from a copy. If you delete it, the logs of former clusters may become impossible to close';
     throw new FailedError(`${file} is corrupt, or of a later release`, {
       code: 'witness_state_corrupt',
       hint,

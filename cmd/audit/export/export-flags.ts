@@ -137,7 +137,7 @@ export async function makeBundle(
     if (unsealed !== null) progress.note(unsealed);
     if (Object.keys(days).length > 0)
       progress.note(
-        "the bundle runs from seal to seal around these business days; 'audit camt053' takes the same dates",
+        "the bundle runs from seal to seal around these business days, so it may also have bookings of other days; for statements of exactly these days, give 'audit camt053' the same dates",
       );
     const fromEpoch = fromEpochOf(folder);
     if (period.from === null && fromEpoch > 0)

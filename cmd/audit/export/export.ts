@@ -18,7 +18,10 @@ export function register(audit: Command): void {
       .command('export <folder>')
       .option('--all', 'everything (the default)')
       .option('--account <account>', 'one account with all its postings, by id or name')
-      .option('--ledger <ledger>', 'one ledger, a number or a currency; with a name, its ledger'),
+      .option(
+        '--ledger <ledger>',
+        'one ledger, by number or currency; with --account NAME, the ledger in which to look up the name',
+      ),
   ).action((folder: string, flags: Flags) =>
     makeBundle(folder, flags, flagPeriod(flags), (source) => scopeOf(flags, source)),
   );

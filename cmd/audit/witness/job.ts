@@ -78,11 +78,11 @@ export class WitnessJob {
     const { url } = this.#witness;
     for (const cluster of notContinued)
       console.error(
-        `warning: the logs can't be shown to begin with all that the witness saw of cluster ${cluster}; tell auditors what was lost`,
+        `warning: there is no proof that the logs begin with everything that the witness saw of cluster ${cluster}; tell auditors what was lost`,
       );
     for (const cluster of notClosed)
       console.error(
-        `warning: auditors will refuse these logs while the witness would still cosign those of cluster ${cluster}; if that is gone for good, run this once with --close ${cluster}`,
+        `warning: auditors will refuse these logs while the witness would still cosign the logs of cluster ${cluster}; if that cluster is gone for good, run this command once with --close ${cluster}`,
       );
     const text = `${url} has cosigned all logs up to epoch ${epoch}`;
     console.log(

@@ -45,7 +45,7 @@ export function register(audit: Command): void {
     .addOption(
       new Option(
         '--close <cluster>',
-        'after a restore or promotion: end the logs of this former cluster for good; repeatable',
+        'after a restore or promotion: close the logs of this former cluster at the witness, permanently; repeatable',
       )
         .argParser((text, before?: string[]) => [...(before ?? []), clusterIdOf(text)])
         .conflicts('every'),
@@ -115,7 +115,9 @@ function bundleOf({ bundle, output }: Flags): RoundOptions['bundle'] {
   if (bundle === undefined || output === undefined)
     throw new MisuseError('--bundle and --output need each other');
   if ((resolve(output) + sep).startsWith(resolve(bundle) + sep))
-    throw new MisuseError('--output must lie outside the bundle, which takes no further files');
+    throw new MisuseError(
+      '--output must be outside the bundle, because no files may be added to a bundle',
+    );
   misuseOnError(`--output ${output}`, () => {
     accessSync(dirname(output), constants.W_OK);
     if (statSync(output, { throwIfNoEntry: false })?.isFile() === false)

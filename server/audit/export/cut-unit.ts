@@ -32,7 +32,7 @@ export function* cutEnd(
   { fromEpoch, epoch }: UnitRequestOf<'cutEnd'>,
   crossingsOf?: CrossingsOf,
 ): UnitStream<'cutEnd'> {
-  store.base()?.assertKeeps(fromEpoch, 'continue the backup in the place that has them');
+  store.base()?.assertKeeps(fromEpoch, 'continue the backup in the place that has those records');
   const seal = sealAt(store, epoch);
   const crossings = crossingsOf?.(unit, seal.epoch);
   if (crossings === undefined) {
@@ -100,7 +100,7 @@ function* filesOfBlock(
   const notes = noteContentsOf(records, (keys) => logged.notes.notesAt(keys));
   const checked = notesOf(records, notes);
   if (checked === null)
-    throw new Error(`a note in the books of unit ${unit} does not fit its hash`);
+    throw new Error(`a note in the books of unit ${unit} does not match its hash`);
   const erasures = erasuresOf(records, checked, runs[0]!.first);
   if (notes.length > 0) yield { path: notesFile(unit, block), bytes: compressed(notes) };
   if (erasures.length > 0) yield { path: erasuresFile(unit, block), bytes: compressed(erasures) };

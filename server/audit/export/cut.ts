@@ -61,7 +61,7 @@ function* filesOf(
   const { size: epoch, note } = promisedCheckpoint(logs.epochs, task.epoch);
   logs.epochs.assertLeadsTo({ size: epoch, note });
   if (fromEpoch >= epoch) {
-    const text = `bad_range: the backup ends with epoch ${fromEpoch}, and the cluster has only come to ${epoch}; if its servers were restored to an earlier state, keep this backup, and begin a new one in another place`;
+    const text = `bad_range: the backup ends with epoch ${fromEpoch}, but the cluster has only reached epoch ${epoch}; if its servers were restored to an earlier state, keep this backup, and begin a new one in another place`;
     throw new EvenkeelError('bad_range', text);
   }
   // Fetch these first: replicas know the in-flight transfers of only their newest snapshots, and an

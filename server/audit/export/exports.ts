@@ -104,7 +104,7 @@ export class AuditExports {
     if (fromEpoch > 0 && clusterId !== '' && clusterId !== place.clusterId) {
       const isFormer = core.registry.formers.some((one) => one.clusterId === clusterId);
       const text = isFormer
-        ? `backup_foreign: the backup is of cluster ${clusterId}, which this one, ${place.clusterId}, has succeeded by a promotion; keep that backup as it is, and begin a new one in an empty place now`
+        ? `backup_foreign: the backup is of cluster ${clusterId}, which this cluster, ${place.clusterId}, has replaced by a promotion; keep that backup as it is, and begin a new one in an empty place now`
         : `backup_foreign: the backup is of another cluster than this one, ${place.clusterId}; give each cluster a place of its own`;
       throw new EvenkeelError('backup_foreign', text);
     }
@@ -123,7 +123,7 @@ export class AuditExports {
     const { ledgers } = registry.topology!;
     const horizon = registry.horizon ?? undefined;
     if (horizon !== undefined && fromEpoch < horizon.epoch) {
-      const text = `no_base: the cluster has archived its records up to epoch ${horizon.epoch}, and this place lacks them; begin a new place with the base from the backup that has it: evenkeel backup NEW --copy-base OLD --from ${horizon.epoch}`;
+      const text = `no_base: the cluster has archived its records up to epoch ${horizon.epoch}, and this backup does not have them; start a new backup from that epoch's base, copied from the backup that has the base: evenkeel backup NEW --copy-base OLD --from ${horizon.epoch}`;
       throw new EvenkeelError('no_base', text);
     }
     const cut = {

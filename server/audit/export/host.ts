@@ -70,7 +70,7 @@ export function hostOf(options: ExportHostOptions): ExportHost & { close(): void
     send(server, unit, request) {
       close();
       const row = serversOf(config, core.registry.topology).find(({ id }) => id === server);
-      if (row === undefined) throw new Error('it is no member any more');
+      if (row === undefined) throw new Error('it is no longer a member of the cluster');
       const ending = new AbortController();
       call = {
         server,
@@ -83,7 +83,7 @@ export function hostOf(options: ExportHostOptions): ExportHost & { close(): void
       const startMs = performance.now();
       const timer = setInterval(() => {
         const limitMs = isSilent(server) ? SILENT_CHUNK_MS_MAX : CHUNK_MS_MAX;
-        if (performance.now() - startMs > limitMs) ending.abort(new Error('it is silent'));
+        if (performance.now() - startMs > limitMs) ending.abort(new Error('it does not respond'));
       }, POLL_MS).unref();
       const { done, value } = await chunks.next().finally(() => clearInterval(timer));
       // Copy the bytes: posting a view would clone its whole buffer.

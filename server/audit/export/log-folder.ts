@@ -30,7 +30,7 @@ export class LogFolder {
     checkpoint = store.checkpointOver(size),
   ) {
     if (checkpoint === null) {
-      const message = `no_checkpoint: no checkpoint of ${folder} covers ${size} leaves: a running cluster that has them makes one when you export up to the present`;
+      const message = `no_checkpoint: no checkpoint of ${folder} covers ${size} leaves: a running cluster that has those leaves makes a checkpoint when you export up to the present`;
       throw new EvenkeelError('no_checkpoint', message);
     }
     store.assertLeadsTo(checkpoint);

@@ -81,7 +81,8 @@ export class NotesFolder {
       }
       yield STILL_SEARCHING;
     }
-    if (ids.size > 0) throw new Error(`the log of unit ${logged.unit} lacks ${ids.size} holds`);
+    if (ids.size > 0)
+      throw new Error(`the log of unit ${logged.unit} is missing ${ids.size} holds`);
     return found;
   }
 
@@ -105,7 +106,7 @@ export class NotesFolder {
     yield this.#part('contents.bin', NOTHING);
     for (const sequence of sumsOf(request.sequences)) {
       const note = logged.notes.notesBetween(sequence - 1, sequence, 1);
-      if (note.length === 0) throw new Error(`unit ${logged.unit} lacks note ${sequence}`);
+      if (note.length === 0) throw new Error(`unit ${logged.unit} is missing note ${sequence}`);
       const key = noteKey(note, 0);
       hashes.set(key, note[NoteWord.hash]!);
       this.#addRun(({ cursor }) => cursor.event < sequence);
@@ -164,7 +165,7 @@ export class NotesFolder {
     while (left.size > 0) {
       const rows = this.#logged.notes.erasuresAfter(after, ERASURES_AT_ONCE);
       if (rows.length === 0)
-        throw new Error(`unit ${this.#logged.unit} lacks the erasure of a note`);
+        throw new Error(`unit ${this.#logged.unit} is missing the erasure of a note`);
       for (const row of rows) {
         const key = noteKey(row, EventRowWord.body);
         const sequence = readSafeU64(row, EventRowWord.sequence);

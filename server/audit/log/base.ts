@@ -147,7 +147,7 @@ export class AuditBase {
   #need(kind: number, epoch: number, number: number): Uint32Array {
     const words = this.#stored.read(kind, epoch, number);
     if (words !== null) return words;
-    const text = `the books lack part ${kind}/${epoch}/${number} of their base, as when a newer base has just replaced it; try again, and run verify-books if it stays so`;
+    const text = `the books are missing part ${kind}/${epoch}/${number} of their base, perhaps because a newer base has just replaced it; try again, and run verify-books if the error persists`;
     throw new EvenkeelError('unavailable', text);
   }
 }

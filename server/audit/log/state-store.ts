@@ -19,9 +19,9 @@ export const REGION_ACCOUNTS = 8_192;
  */
 const DUE_TIMES = 2;
 /**
- * Higher threshold for writing a range of accounts in full, as the total size of its deltas over
- * its own size. It applies once a snapshot has already written one range in full, because ranges
- * fall due together, and this spreads the work.
+ * The multiple that replaces DUE_TIMES for the rest of a balance snapshot, once the snapshot has
+ * written one region in full. Many regions tend to reach DUE_TIMES in the same snapshot.
+ * With this larger limit, their full writes are spread over several snapshots.
  */
 const OVERDUE_TIMES = 3;
 const CHUNK_BYTES = 128 << 10;

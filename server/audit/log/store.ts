@@ -254,7 +254,7 @@ export class AuditStore {
     const database = connect?.(file) ?? open(file, true);
     return closedOnError(database, () => {
       if (VERSIONS.includes(versionOf(database))) return new AuditStore(database, firstKey);
-      const text = `${file} is of another release; a server of this one rebuilds it`;
+      const text = `${file} was written by another release; a server of this release rebuilds it`;
       throw new EvenkeelError('other_release', `other_release: ${text}`);
     });
   }

@@ -26,7 +26,7 @@ export function cosignerSeed(folder: string, onRepair: (file: string) => void): 
   let seed = randomBytes(SEED_BYTES).toString('hex');
   if (key !== undefined) seed = copy === withChecksum(copied) ? copied : key;
   if (!/^[0-9a-f]{64}$/i.test(seed)) {
-    const text = `audit_damaged: ${join(folder, KEY_FILE)} is corrupt and has no sound copy: remove it, start the server again, and give auditors the new policy`;
+    const text = `audit_damaged: ${join(folder, KEY_FILE)} is corrupt and has no intact copy: remove it, start the server again, and give auditors the new policy`;
     throw new EvenkeelError('audit_damaged', text);
   }
   const keep = (name: string, found: string | undefined, text: string): void => {

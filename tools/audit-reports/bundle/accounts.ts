@@ -67,7 +67,7 @@ export function* statesOf({
     }
     if (isFrom) {
       const id = toBigInt(from!.words, from!.at + SealedAccountWord.id);
-      throw new MisuseError(`${statesTo} lacks account ${id}, which ${statesFrom} has`);
+      throw new MisuseError(`${statesTo} is missing account ${id}, which ${statesFrom} has`);
     }
   } finally {
     to.close();

@@ -62,6 +62,6 @@ describe('a folder that is not a bundle for reports', () => {
       'records.bin: 1 bytes are not a whole number of 176-byte rows',
     );
     rmSync(records);
-    expect(await messageOf(read)).toContain('lacks a file');
+    expect(await messageOf(read)).toContain('is missing a file');
   });
 });

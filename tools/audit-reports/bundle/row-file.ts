@@ -32,7 +32,7 @@ export class RowFile {
   constructor(path: string, rowWords: number, chunkBytes = CHUNK_BYTES) {
     this.#path = path;
     this.#rowWords = rowWords;
-    this.#fd = misuseOnError('the bundle lacks a file', () => openSync(path, 'r'));
+    this.#fd = misuseOnError('the bundle is missing a file', () => openSync(path, 'r'));
     const rowBytes = rowWords * WORD_BYTES;
     const { size } = fstatSync(this.#fd);
     if (size % rowBytes !== 0) {

@@ -77,7 +77,7 @@ async function prepareFolder(folder: string): Promise<boolean> {
 }
 
 async function openFile(folder: string, path: string, written: Set<string>): Promise<FileHandle> {
-  if (!PATH.test(path)) throw new FailedError(`no bundle has a file '${path}'`);
+  if (!PATH.test(path)) throw new FailedError(`'${path}' is not a valid file name in a bundle`);
   if (written.has(path)) return open(join(folder, path), 'a');
   if (path.includes('/')) await mkdir(join(folder, folderOf(path)), { recursive: true });
   const handle = await open(join(folder, path), 'wx');

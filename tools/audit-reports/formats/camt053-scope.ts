@@ -62,7 +62,7 @@ export function checkCamtScope(bundle: Bundle, scope: CamtScope): ReadonlySet<nu
   for (const account of camtAccounts(bundle, scope)) {
     if (!ledgers.has(account.ledger)) {
       if (ledgers.add(account.ledger).size > 1 && scope.currency !== undefined)
-        throw new MisuseError('--currency is that of one ledger: choose it by --ledger');
+        throw new MisuseError('--currency applies to a single ledger: choose one with --ledger');
       checkLedger(ledgerOf(bundle, account.ledger), scope.currency);
     }
     if (largestOf(account) > MINOR_MAX) {
@@ -146,7 +146,7 @@ function spansOf(bundle: Bundle, scope: CamtScope, days: BusinessDays): Map<stri
       ) {
         const wanted = [from, to].map((day) => (day === undefined ? '...' : formatDay(day)));
         throw new MisuseError(
-          `--from, --to: the bundle lacks a part of the days ${wanted.join(' to ')} in ledger ${ledger}; when they have ended, export them with --ledger and the same dates, and add --look-up here`,
+          `--from, --to: the bundle is missing part of the days ${wanted.join(' to ')} in ledger ${ledger}; when they have ended, export them with --ledger and the same dates, and add --look-up here`,
         );
       }
       spans.set(`${ledger}/${unit}`, { after, through });
@@ -213,7 +213,7 @@ export async function indexPostings(
  */
 export function balanceMismatch(account: bigint): FailedError {
   return new FailedError(
-    `the entries of account ${formatId(account)} do not lead from its opening to its closing balance; \`evenkeel audit verify\` tells what is wrong with the bundle`,
+    `the entries of account ${formatId(account)} do not lead from its opening to its closing balance; \`evenkeel audit verify\` reports what is wrong with the bundle`,
   );
 }
 

@@ -173,7 +173,7 @@ describe('a bundle as camt.053', () => {
     expect(xml).toContain('<CdtLine><Incl>false</Incl><Amt Ccy="CNY">5.00</Amt></CdtLine>');
     expect(new Set(xml.match(/(?<=<Dt>)[\d-]+/g))).toEqual(new Set(['2026-01-02']));
     await expect(written({ ...ALL, from: day, to: day + 1 })).rejects.toThrow(
-      'the bundle lacks a part of the days 2026-01-02 to 2026-01-03 in ledger 1',
+      'the bundle is missing part of the days 2026-01-02 to 2026-01-03 in ledger 1',
     );
   });
 
