@@ -11,14 +11,14 @@ export const LEDGER_HELP: Readonly<Record<string, HelpText>> = {
   ],
   'ledger add': [
     'add a ledger',
-    'Add a ledger with a number and a code. The code is an ISO 4217 currency such as EUR, or a name of your own, which needs --scale or --currency. Ledgers may share a --currency, and one that exists can be given it once. A ledger cannot be removed.',
+    'Add a ledger with a number and a code. The code is an ISO 4217 currency such as EUR, or a name of your own, which needs --scale or --currency. Several ledgers may have the same --currency. You can add a --currency to an existing ledger, but not change it later. A ledger cannot be removed.',
     'ledger add 756 CHF',
     'ledger add 9001 POINTS --scale 0',
     'ledger add 7001 minibank --currency CNY',
   ],
   'ledger reserve': [
-    'let only the bank book on its own accounts',
-    "Reserve an institution's ledger for the bank. While rights are in force, other writers can then pay on current accounts and savings, but can't book on loans or control records, or close or unlock a deposit. Staff need the role lender, and the runner needs it beside reader and writer.",
+    "keep other programs off the bank's own accounts",
+    "Reserve an institution's ledger for the bank. Other programs can still book on current accounts and savings, but can't book on loans or control records, or close or unlock a deposit. Staff need the role lender, and the job that closes days needs lender, reader and writer. The reservation has no effect until 'evenkeel access enable' puts access rights in force.",
     'ledger reserve minibank',
     'ledger reserve minibank --undo',
   ],
@@ -35,40 +35,40 @@ export const LEDGER_HELP: Readonly<Record<string, HelpText>> = {
   ],
   'account open': [
     "open a customer's current account",
-    "Open the current account of an institution's customer, which cannot be overdrawn without a limit, and give it an IBAN or account number. The customer is a party number. Loans and deposits use this account. It is safe to repeat.",
+    "Open the current account of an institution's customer, and give it an IBAN or account number. Identify the customer by a party number, the high 64 bits of the customer's account ids. Loans and deposits use this account. It cannot be overdrawn unless you set an overdraft limit. The command is safe to repeat.",
     'account open 7 DE89 3704 0044 0532 0130 00',
   ],
   'account overdraft': [
     "set or show a current account's overdraft limit",
-    "Let a customer overdraw the current account up to a limit, or end the limit with 0, also while it is used. What is used bears the interest of a loan product, by the day, and that is posted monthly. It is safe to repeat. Without a limit, show the account's overdraft.",
+    "Let a customer overdraw the current account up to a limit. A limit of 0 ends the overdraft, even while the account is overdrawn. The overdrawn amount bears daily interest at the rate of a loan product, and the interest is posted monthly. The command is safe to repeat. If you give no limit, it shows the account's overdraft.",
     'account overdraft 7 2,000.00',
     'account overdraft 7 500 --product 3',
     'account overdraft 7',
   ],
   'account import': [
-    'bring current accounts from another system',
-    'Read current accounts from a CSV file with the columns customer and balance, and optionally iban, limit, accrued and blocked. docs/reference/imports.md lists the others. The whole file is checked before anything is booked, and repeating the command completes an interrupted import.',
+    'import current accounts from another system',
+    'Read current accounts from a CSV file with the columns customer and balance, and optionally iban, limit, accrued and blocked. docs/reference/imports.md lists the other columns. The whole file is checked before anything is booked, and repeating the command completes an interrupted import.',
     'account import accounts.csv --against 2990 --dry-run',
   ],
   'account credit': [
     'credit an account as of an earlier day',
-    "Credit a current or savings account as of an earlier day, as for the refund of an unauthorised debit. The difference in interest and tax is booked today, so the customer stands as if the money had come on that day. With --transfer, do the same for a credit that is already booked. 'evenkeel day status' lists those with an earlier value day.",
+    "Credit a current or savings account as of an earlier day, as for the refund of an unauthorised debit. The difference in interest and tax is booked today, so the customer ends up with the same balance as if the money had arrived on that day. With --transfer, correct the interest for a credit that is already booked. 'evenkeel day status' lists the booked credits that have an earlier value day.",
     'account credit 7 2,000.00 --value-day 2026-04-01 --text Refund',
     'account credit --transfer 0x19d4a7c1e2b3c4d5e6f708192a3b4c5d',
   ],
   'account write-off': [
     "write off a current account's overdraft",
-    'Take what the account is overdrawn by, with the interest of all closed days, to the losses, and end its limit. The customer still owes it as a claim off the balance sheet, and gets no new credit until that is recovered.',
+    'Book the overdrawn amount and the interest of all closed days as a loss, and end the overdraft limit. The customer still owes the sum, as a claim off the balance sheet, and gets no new credit until the claim is recovered.',
     'account write-off 7 --text "Insolvent"',
   ],
   'account recover': [
     'recover money for a written-off overdraft',
-    'Take the amount from the current account as income from recoveries, and lower the claim. No more than the claim is taken.',
+    'Debit the current account with the amount, book it as income from recoveries, and reduce the written-off claim. At most the claim is debited.',
     'account recover 7 250.00',
   ],
   'account close': [
     "close a customer's current account",
-    "Post the last interest of an overdraft, end its limit, pay out the rest and close the current account of an institution's customer, all at once. It is refused, with the list, while loans, deposits, holds or blocks depend on the account, or it is overdrawn. It is safe to repeat.",
+    "Close the current account of an institution's customer. In one atomic step, this posts the last overdraft interest, ends the overdraft limit and pays out the remaining balance. If the account is overdrawn, or if loans, deposits, holds or blocks depend on it, the command fails and lists these obstacles. It is safe to repeat.",
     'account close 7',
     'account close 7 --to DE02120300000000202051',
   ],
@@ -85,7 +85,7 @@ export const LEDGER_HELP: Readonly<Record<string, HelpText>> = {
   ],
   'account claim': [
     'give an account an IBAN or account number',
-    'Give an account a name for good, which commands then take in place of its id. A name of digits alone is written there as name:12345678. Repeating the command changes nothing.',
+    'Give an account a permanent name, such as an IBAN. Commands then accept the name in place of the id. If the name has only digits, write it in those commands as name:12345678. Repeating the command changes nothing.',
     'account claim 2 DE89370400440532013000',
   ],
   'account names': [
@@ -96,7 +96,7 @@ export const LEDGER_HELP: Readonly<Record<string, HelpText>> = {
   ],
   transfer: [
     'book a transfer, or post or void a pending one',
-    "Debit one account and credit another. The amount is written as in its currency, such as 12.34. With --pending the amount is only reserved, until a later transfer posts or voids it. A transfer is booked at most once for each id. Each kind takes a note, and 'transfer show ID' prints a transfer with its note.",
+    "Debit one account and credit another. The amount is written as in its currency, such as 12.34. With --pending the amount is only reserved, until a later transfer posts or voids it. A transfer is booked at most once for each id. Any transfer can carry a note, including a post or void, and 'transfer show ID' prints a transfer with its note.",
     'transfer 1 2 12.34 --ledger EUR',
     'transfer 2 1 5.00 --ledger EUR --pending --timeout 600 --id 100',
     'transfer --post 100 --amount 4.50',
@@ -105,13 +105,13 @@ export const LEDGER_HELP: Readonly<Record<string, HelpText>> = {
   ],
   block: [
     "block an account's debits, its credits or an amount",
-    'A block refuses new transfers on one side of an account, or on both, or keeps debits away from an amount, until it is lifted or ends. An account can have several. Setting and lifting need the role compliance.',
+    'A block freezes an account until the block is lifted or expires. It refuses new debits, new credits or both, or it freezes an amount. An account can have several blocks. Adding and lifting a block need the role compliance.',
     "block add 2 --debits --reason 'Court order' --id 900",
     'block list 2',
   ],
   'block add': [
     'block an account',
-    'Block the debits of an account, its credits, or both. Money still arrives on an account that is blocked for debits, and earlier pending transfers can still be posted. With --amount, debits can use only what the account has beyond that amount, now or later.',
+    'Block the debits of an account, its credits, or both. Money still arrives on an account that is blocked for debits, and earlier pending transfers can still be posted. With --amount, freeze only that amount: debits can use just the balance above it, including money that arrives later.',
     "block add 2 --amount 1,500.00 --reason 'Garnishment order'",
     "block add 2 --debits --reason 'Court order' --reference 2026-K-17 --for 180d",
     "block add 2 --debits --credits --reason 'Sanctions review' --id 900",
@@ -123,7 +123,7 @@ export const LEDGER_HELP: Readonly<Record<string, HelpText>> = {
   ],
   'block list': [
     "list an account's blocks",
-    'List the blocks that stand on an account, oldest first, with their reasons and ends.',
+    'List the blocks that are in force on an account, oldest first, with their reasons and expiry times.',
     'block list 2',
   ],
   note: [
@@ -132,14 +132,14 @@ export const LEDGER_HELP: Readonly<Record<string, HelpText>> = {
     'note erase 100',
   ],
   'note erase': [
-    'erase notes for good',
-    'Erase the notes of up to 256 transfers, except for their value days. The id of a loan order erases its note from all its transfers. The transfers and all audit proofs stay valid. This needs the role compliance, and under four eyes a second person for notes that the servers have. Exits with 1 if a transfer is not found, or if it is archived and --backup is missing.',
+    'erase notes permanently',
+    'Erase the notes of up to 256 transfers, except for their value days. The id of a loan order erases the note from all transfers of that order. The transfers and all audit proofs stay valid. You need the role compliance. Under four eyes (dual control), a second person must approve erasing notes that are still on the servers. Exits with 1 if a transfer is not found, or if it is archived and --backup is missing.',
     'note erase 100 101',
     'note erase 100 --backup /backups/retail',
   ],
   statement: [
     "print an account's statement",
-    "Print a statement for the account's holder, with the opening and closing balance, and the dates, reference, other party and text of each booking. It has the latest bookings, or all of --month, --day or --from. In an institution dates are business days, except that --json and --details read --from and --to in UTC.",
+    "Print a statement for the account's holder, with the opening and closing balance, and the dates, reference, other party and text of each booking. By default it lists the latest bookings. With --month, --day or --from, it lists all bookings of that period. In an institution's ledger, dates are business days. With --json or --details, however, --from and --to are in UTC.",
     'statement 2',
     'statement 2 --from 2026-01-01 --to 2026-01-31',
     'statement 2 --month 2026-01 --camt053',
@@ -151,7 +151,7 @@ export const LEDGER_HELP: Readonly<Record<string, HelpText>> = {
   ],
   'trial-balance': [
     'check that debits equal credits',
-    'Sum all accounts of all units at one consistent cut, by ledger and account code. Exits with 1 if the books do not balance.',
+    'Sum all accounts at one cut (a consistent snapshot of all units), by ledger and account code. Exits with 1 if the books do not balance.',
     'trial-balance --ledger EUR',
   ],
   query: [
@@ -184,12 +184,12 @@ export const LEDGER_HELP: Readonly<Record<string, HelpText>> = {
   ],
   'bank open': [
     'create or update an institution',
-    'Create an institution with its accounts and products from a JSON file. Run it again with a changed file to add terms, a currency or codes of the chart, or to correct the institution. A field that new terms leave out keeps its value, and each change is printed. docs/develop/bank.md describes the file.',
+    'Create an institution with its accounts and products from a JSON file. Run it again with a changed file to add terms, a currency or codes of the chart of accounts, or to correct the institution. If new terms leave out a field, the field keeps its previous value. Each change is printed. docs/develop/bank.md describes the file.',
     'bank open institution.json',
   ],
   'bank close-year': [
     'close a year into retained earnings',
-    'Take the income and expenses of a calendar year to retained earnings. Its last day must be closed and have its interest. The reports of profit and loss stay as they are.',
+    "Transfer the income and expenses of a calendar year to retained earnings. The year's last day must be closed, and its interest must be booked. The profit and loss reports do not change.",
     'bank close-year 2026 --into 3100',
   ],
   'bank demo': [
@@ -199,7 +199,7 @@ export const LEDGER_HELP: Readonly<Record<string, HelpText>> = {
   ],
   loan: [
     'plan, open, draw, repay and inspect loans',
-    'Manage the credit lines and instalment loans of an institution. A loan is named by the party number of its borrower, or by a name of the current account, and by --loan if the borrower has several.',
+    'Manage the credit lines and instalment loans of an institution. Identify the borrower by party number, or by the IBAN or account number of the current account. If the borrower has several loans, choose one with --loan.',
     'loan open 7 --product 1 --limit 5000',
     'loan draw 7 1000',
   ],
@@ -210,7 +210,7 @@ export const LEDGER_HELP: Readonly<Record<string, HelpText>> = {
   ],
   'loan open': [
     'open a loan',
-    'Open a credit line, or with a schedule an instalment loan, which one draw then pays out. The borrower is a party number; without one, a new number is chosen and printed.',
+    "Open a credit line (with --limit) or an instalment loan (with --principal, --count and --every). 'evenkeel loan draw' then pays the money out, for an instalment loan in a single draw. The borrower is a party number. If you leave it out, a new number is chosen and printed.",
     'loan open 7 --product 1 --limit 5000 --margin 1.5%',
     'loan open 7 --product 1 --principal 10,000.00 --count 6 --every 1m --rate 12%',
   ],
@@ -244,33 +244,33 @@ export const LEDGER_HELP: Readonly<Record<string, HelpText>> = {
   ],
   'loan reverse': [
     'reverse a repayment that bounced',
-    'Correct a loan as if the repayment or collection with this id had never come, and send its money back to where it came from.',
+    'Correct a loan as if the repayment or collection with this id had never been made, and return the money to where it came from.',
     'loan reverse 7 1001 --reference RETURN-17',
   ],
   'loan limit': [
     "change a loan's limit",
-    'Set how much principal the borrower may owe. A limit below what is drawn leaves no credit, and takes nothing back.',
+    'Set how much principal the borrower may owe. If the new limit is below the amount already drawn, the borrower can draw no more, but nothing is collected.',
     'loan limit 7 8000',
   ],
   'loan write-off': [
     'write a loan off',
-    'Take the principal, interest and fees of a loan to the losses. Interest stops, and the borrower still owes the sum.',
+    'Book the principal, interest and fees of a loan as a loss. Interest stops, and the borrower still owes the sum.',
     'loan write-off 7 --loan 1',
   ],
   'loan change': [
     'give an instalment loan new terms',
-    'Change the rate, the number of instalments or the due day, grant a payment holiday, or defer the arrears. What you leave out stays. If the day is past, the loan is worked out again, and the difference is booked today.',
+    'Change the rate, the number of instalments or the due day, grant a payment holiday, or defer the arrears. Terms that you leave out do not change. If --from is in the past, the loan is recalculated, and the difference is booked today.',
     "loan change 7 --holiday 3 --reason 'Parental leave' --preview",
     'loan change 7 --arrears capitalise --count 36 --rate 6%',
   ],
   'loan waive': [
     'waive fees or interest',
-    'Waive fees, with late fees and penalty interest, or interest, in part or whole. It lowers the income.',
+    "Waive fees or interest, in part or in full. Fees include late fees and penalty interest. A waiver reduces the bank's income.",
     "loan waive 7 --fees all --reason 'First time late'",
   ],
   'loan refund': [
     'give back a fee that was paid',
-    "Give fees that were paid, late charges too, back to the current account. The amount may be 'all'. It lowers the income.",
+    "Refund paid fees, including late charges, to the current account. The amount may be 'all'. A refund reduces the bank's income.",
     "loan refund 7 15.00 --reason 'Our mistake'",
   ],
   'loan cancel': [
@@ -280,12 +280,12 @@ export const LEDGER_HELP: Readonly<Record<string, HelpText>> = {
   ],
   'loan undo': [
     'undo a write-off, new terms, a waiver or a refund',
-    'Take back an order that was a mistake. Without the id of an order, this is the write-off. An instalment loan then stands as if the order had never been given.',
+    'Undo an order that was a mistake. If you give no order id, the command undoes the write-off. An instalment loan is recalculated as if the order had never been given.',
     "loan undo 7 --loan 1 --reason 'Wrong borrower'",
   ],
   'loan import': [
-    'bring running loans from another system',
-    'Read instalment loans from a CSV file with the columns borrower, principal, next_due, rate, and count or instalment. docs/reference/imports.md lists the others. The whole file is checked before anything is booked, and it is safe to repeat.',
+    'import running loans from another system',
+    'Read instalment loans from a CSV file with the columns borrower, principal, next_due, rate, and count or instalment. docs/reference/imports.md lists the other columns. The whole file is checked before anything is booked, and the command is safe to repeat.',
     'loan import loans.csv --against 2990 --product 1 --dry-run',
   ],
   'loan cost': [
@@ -295,7 +295,7 @@ export const LEDGER_HELP: Readonly<Record<string, HelpText>> = {
   ],
   deposit: [
     'plan, open, close and inspect savings and term deposits',
-    'Manage the deposits of an institution. A deposit is named by the party number of its customer, or by a name of the current account, and by --deposit if the customer has several.',
+    'Manage the deposits of an institution. Identify the customer by party number, or by the IBAN or account number of the current account. If the customer has several deposits, choose one with --deposit.',
     'deposit open 7 --product 10 --amount 500',
     'deposit show 7',
   ],
@@ -307,14 +307,14 @@ export const LEDGER_HELP: Readonly<Record<string, HelpText>> = {
   ],
   'deposit open': [
     'open savings or a term deposit',
-    'Open savings, which ordinary transfers pay into and out of, or with --until a term deposit, which takes and pays nothing until that day. With --renew it then begins again for the same term, at the rate that the product has then. The customer needs a current account. It is safe to repeat.',
+    "Open a savings account, which ordinary transfers can pay into and out of. With --until, open a term deposit instead, which is locked against transfers until that day. With --renew, the term deposit renews at maturity for the same term, at the product's rate on that day. The customer needs a current account. The command is safe to repeat.",
     'deposit open 7 --product 10 --amount 500',
     'deposit open 7 --deposit 2 --product 11 --amount 10,000.00 --until 2027-01-01',
     'deposit open 7 --deposit 3 --product 11 --amount 10,000.00 --until 2027-01-01 --renew principal',
   ],
   'deposit import': [
-    'bring running deposits from another system',
-    'Read savings and term deposits from a CSV file with the columns customer, amount and start, and for a term until and rate. docs/reference/imports.md lists the others. The whole file is checked before anything is booked, and it is safe to repeat.',
+    'import running deposits from another system',
+    'Read savings and term deposits from a CSV file with the columns customer, amount and start. Term deposits also have the columns until and rate. docs/reference/imports.md lists the other columns. The whole file is checked before anything is booked, and the command is safe to repeat.',
     'deposit import deposits.csv --against 2990 --product 10 --dry-run',
   ],
   'deposit list': [
@@ -329,7 +329,7 @@ export const LEDGER_HELP: Readonly<Record<string, HelpText>> = {
   ],
   'deposit close': [
     'close a deposit',
-    'Post the interest of all closed days, take the penalty that is given or else that of the product, pay the rest into the current account, and close the deposit. It is safe to repeat.',
+    "Close a deposit: post the interest of all closed days, deduct any penalty, and pay the rest into the current account. The penalty is the product's, unless you give --penalty. The command is safe to repeat.",
     'deposit close 7 --deposit 2 --preview',
     'deposit close 7 --deposit 2 --penalty 25.00',
   ],
@@ -352,12 +352,12 @@ export const LEDGER_HELP: Readonly<Record<string, HelpText>> = {
   ],
   'day status': [
     'show the open day and outstanding work',
-    'Show the open business day, the last closed one, and how many days still need their interest or are overdue.',
+    'Show the open business day, the last closed day, how many days have no interest booked yet, and how many are overdue for closing.',
     'day status --all',
   ],
   'day check': [
     'check the balances of a closed day',
-    'Compare the balances recorded for a closed day with the individual accounts, and fail if the day lacks its interest. Without a date, check the last closed day.',
+    "Compare the balances recorded for a closed day with the individual accounts, and fail if the day's interest is not booked. Without a date, check the last closed day.",
     'day check 2026-01-31',
   ],
   report: [
@@ -377,17 +377,17 @@ export const LEDGER_HELP: Readonly<Record<string, HelpText>> = {
   ],
   'report loan-book': [
     'show the loans by days past due',
-    'Count the loans, their principal and what is due by days past due, as they stand now, and those that are written off.',
+    "Group the loans by their current days past due, and show each group's number of loans, principal and amount due. Written-off loans are shown separately.",
     'report loan-book',
   ],
   'report month-end': [
     'list all accounts, loans and deposits of a closed day',
-    "List each current account, loan and deposit at the end of a closed day, by default the last, with its balance, accrued interest, rate, maturity and days past due. Without --csv or --json it shows only the totals beside that day's balance sheet. The exit code is 1 if they differ.",
+    "List each current account, loan and deposit at the end of a closed day, with its balance, accrued interest, rate, maturity and days past due. Without a date, use the last closed day. The list needs --csv or --json; otherwise only its totals are shown, beside that day's balance sheet. Exits with 1 if the totals differ from the balance sheet.",
     'report month-end 2026-01-31 --csv > january.csv',
   ],
   'report profit-and-loss': [
     'show income and expenses of closed days',
-    'Show income, expenses and the result up to a closed day, by default the last one, from the start of its year or from --from. For one day alone, give it as --from too.',
+    'Show income, expenses and the result for a period of closed days. By default, the period ends on the last closed day, and begins at the start of the year in which it ends. For a single day, give that day as both --from and --to.',
     'report profit-and-loss',
     'report profit-and-loss --from 2026-01-01 --to 2026-01-31',
   ],
