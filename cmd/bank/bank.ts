@@ -29,7 +29,7 @@ export function register(program: Command): void {
       .command('open <file>')
       .option(
         '--backdate',
-        'let terms give a loan product another rate from a closed day, and book the differences',
+        "let the file change a loan product's rate from a day that is already closed, and book the differences in interest",
       ),
   ).action((file: string, flags: OpenFlags) => {
     const read = readCharter(file);
@@ -81,7 +81,7 @@ async function open(
   if (opened.refusedLoans > 0)
     throw new BankError(
       'refused',
-      `the rate is entered, and ${plural(opened.refusedLoans, 'loan')} refused the difference; the work of each day tries again. The first was of ${opened.firstRefusal}`,
+      `the new rate is stored, but the difference in interest could not be booked for ${plural(opened.refusedLoans, 'loan')}; end-of-day processing tries again each day. The first failure: ${opened.firstRefusal}`,
     );
   const institution = await Institution.load(client, charter.ledger);
   const status = isNew ? 'created' : 'exists';
@@ -124,7 +124,7 @@ async function open(
   }
   if (addedTerms > 0 && !isNew && institution.version > 0)
     console.log(
-      '  instalment loans that are open keep their day count, rounding and rules of payment; a new rate changes the instalment of those without a fixed one',
+      '  instalment loans that are open keep their day count, rounding and rules of payment; a new rate changes the instalment of each loan that has no fixed rate',
     );
   if (backdate)
     console.log(`  backdated: the difference was booked for ${plural(repricedLoans, 'loan')}`);

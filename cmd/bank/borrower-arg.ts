@@ -32,7 +32,7 @@ export async function partyOf(
   if (hasBankId(id, ledger.number, BorrowerCode.current)) return id >> 64n;
   throw new BankError(
     code,
-    `${arg.field}: ${arg.name} is the name of account ${formatId(id)}, which is no ${arg.field}'s current account; give the party number`,
+    `${arg.field}: ${arg.name} is the name of account ${formatId(id)}, which is not a ${arg.field}'s current account; give the party number`,
   );
 }
 

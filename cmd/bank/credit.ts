@@ -28,7 +28,7 @@ export function addCredit(account: Command): void {
     )
     .option(
       '--value-day <date>',
-      'the day from which the money counts (default with --transfer: that of its note)',
+      'the day from which the money counts for interest (default with --transfer: the value day in its note)',
     )
     .option(
       '--deposit <n>',
@@ -54,7 +54,7 @@ function credit(
       : (customer ?? deposit ?? from ?? id ?? text) !== undefined
   )
     throw new MisuseError(
-      'give a customer, an amount and --value-day; or --transfer, with nothing but --value-day',
+      'give a customer, an amount and --value-day; or give --transfer, alone or with --value-day',
     );
   const given = transfer === undefined ? undefined : parseId('--transfer', transfer);
   const sendOrder = orderSender(orderFlags);

@@ -13,7 +13,7 @@ function listed(heading: string, items: readonly string[]): string[] {
 
 export function refusedText({ ledger }: Institution, { refused }: DayExceptions): string[] {
   return listed(
-    `${ledger.currency}: ${plural(refused.length, 'booking')} refused, which each day's work tries again`,
+    `${ledger.currency}: ${plural(refused.length, 'booking')} refused; end-of-day processing tries again each day`,
     refused,
   );
 }

@@ -36,7 +36,9 @@ export async function runDays(
 ): Promise<void> {
   const viaService = await needingService(institutions);
   if (viaService.size > 0 && !isDeepStrictEqual(rates, DEFAULT_RATES))
-    console.error('warning: without the role writer a server does the work, at the default rates');
+    console.error(
+      'warning: without the role writer a server does the work, and the rate options are ignored',
+    );
   giveWayToServers();
   const pace = new WorkPace(rates);
   const progress = new ProgressLine({ plain: true });
@@ -84,7 +86,7 @@ async function run(
   if (refused.count === 0) return;
   throw new BankError(
     'refused',
-    `${name}: ${plural(refused.count, institution.version === 0 ? 'charge' : 'booking')} refused; later work makes up for it once the cause is gone. The first was of ${refused.first}`,
+    `${name}: ${plural(refused.count, institution.version === 0 ? 'charge' : 'booking')} refused; end-of-day processing catches up once the cause is fixed. The first failure: ${refused.first}`,
   );
 }
 

@@ -52,7 +52,7 @@ export function register(program: Command): void {
       .option('--cut-only', "only close the day; leave interest and charges to 'evenkeel day run'")
       .option(
         '--restored <servers>',
-        'first close the dates behind the horizon, from this cluster that was restored on this machine',
+        'first close the open days whose transfers are archived, reading them from these servers: a backup that you restored on this machine',
       ),
   ).action((date: string | undefined, flags: CloseFlags) => {
     const target = optionalDay('date', date);

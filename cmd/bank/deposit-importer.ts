@@ -40,7 +40,7 @@ export const DEPOSIT_IMPORTER: Importer<RunningDeposit, RowPlan> = {
     const fixedSavings = checked.filter(
       ({ item }) => item.maturity === undefined && item.fixedRate !== undefined,
     ).length;
-    const remark = `${plural(fixedSavings, 'deposit')} without a term will have a fixed rate for good`;
+    const remark = `${plural(fixedSavings, 'deposit')} without a term will have a fixed rate permanently`;
     const totals = [
       ['amount', 'balances', sumOf(checked, ({ item }) => item.amount)],
       accruedTotal(checked),

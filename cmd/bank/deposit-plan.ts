@@ -63,7 +63,7 @@ export function addPlan(deposit: Command): void {
         .default('maturity'),
     )
     .addOption(
-      new Option('--compound <when>', 'from when interest earns interest')
+      new Option('--compound <when>', 'when interest begins to earn interest itself')
         .choices(COMPOUNDINGS)
         .default('posted'),
     )
@@ -78,7 +78,7 @@ export function addPlan(deposit: Command): void {
     .option('--tax <rate>', 'the share of interest that is withheld', '0%')
     .option(
       '--surcharge <rate>',
-      'a share of the tax that is withheld on top; repeatable',
+      'a surcharge that is also withheld, as a share of the tax; repeatable',
       addValue,
     )
     .option('--scale <n>', "the currency's decimal places", '2')

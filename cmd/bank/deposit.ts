@@ -53,7 +53,7 @@ export function register(program: Command): void {
       .option('--until <date>', 'make it a term deposit, which is paid out or renewed on this day')
       .option(
         '--renew [what]',
-        'renew it at each maturity: all (default), or the principal without its interest',
+        'renew the deposit at each maturity: all (default) includes the interest, and principal leaves it out',
       )
       .option('--rate <rate>', "a fixed yearly rate, in place of the product's")
       .option(

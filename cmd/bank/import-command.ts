@@ -19,11 +19,11 @@ export function addImport(parent: Command): void {
     )
     .option(
       '--product <n>',
-      `the product of ${noun === 'account' ? 'overdrafts' : 'rows'} that name none`,
+      `the product for ${noun === 'account' ? 'overdrafts' : 'rows'} that have no product in the file`,
     )
     .option(
       '--as-of <date>',
-      "the day of the file's figures (default: that on which its import began, or the open day)",
+      "the day of the file's figures (default: the open business day, or the day on which an interrupted import of this file began)",
     )
     .option(
       '--column <ours=theirs>',
@@ -33,16 +33,16 @@ export function addImport(parent: Command): void {
     .option('--ignore-column <names...>', 'leave these columns of the file out')
     .option('--customer-prefix <text>', "letters before every customer's number, such as C");
   if (isLoan)
-    command.option('--credit-lines', 'the file has credit lines, and no instalment loans');
+    command.option('--credit-lines', 'the file has credit lines instead of instalment loans');
   if (noun === 'deposit')
     command.addOption(
       new Option(
         '--savings-rate <whose>',
-        'whether savings with a rate follow their product, or keep it for good',
+        'for savings that have a rate in the file: follow the product rate, or keep that rate fixed permanently',
       ).choices(['product', 'fixed']),
     );
   withCsvFormat(command, 'gbk or windows-1250', byFile)
-    .option('--minor-units', 'amounts count minor units, such as cents')
+    .option('--minor-units', 'amounts are in minor units, such as cents')
     .option(
       '--dry-run',
       `check the file, ${isLoan ? 'list the loans whose instalments would differ' : 'show its totals'}, and book nothing`,

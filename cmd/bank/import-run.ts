@@ -103,7 +103,7 @@ export function runImport<Item extends Contract, Planned extends RowPlan>(
     if (!flags.json) console.log([text, ...remarks].join('\n'));
     let created = 0;
     if (!flags.dryRun) progress.step('importing');
-    const failed = withRetryHint({ hint: 'repeat this command; it goes on where it broke off' });
+    const failed = withRetryHint({ hint: 'repeat this command; it continues where it stopped' });
     const shared = { ...run, ledger: ledger.number, asOfDay: asOf };
     for (const [i, batch] of (flags.dryRun ? [] : batches).entries()) {
       const items = batch.map(({ item }) => item);

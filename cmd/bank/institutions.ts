@@ -184,7 +184,7 @@ export function warnOfStrays(name: string, strays: NamedStrays | undefined): voi
   if (strays === undefined) return;
   const more = strays.count - strays.named.length;
   const lines = [...strays.named, ...(more > 0 ? [`and ${more} more`] : [])];
-  const head = `warning: ${name}: skipped ${plural(strays.count, 'stray')} of another program`;
+  const head = `warning: ${name}: skipped ${plural(strays.count, 'stray')} of another program (accounts or transfers that only look like the bank's)`;
   console.error([head, ...lines].join('\n  '));
 }
 

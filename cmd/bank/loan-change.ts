@@ -49,7 +49,7 @@ export const PREVIEW = [
 ] as const;
 const REASON = [
   '--reason <text>',
-  "why; it is kept with the order, and 'loan show' lists it",
+  "the reason; it is stored with the order, and 'loan show' lists it",
 ] as const;
 const FEE = ['--fee <name>', "only the fee that 'loan show' lists under this name"] as const;
 
@@ -59,21 +59,21 @@ export function addChanges(loan: Command): void {
   reasoned(
     loan
       .command('change <borrower>')
-      .option('--from <date>', 'the day from which the terms hold, past or future (default: today)')
+      .option('--from <date>', 'the first day of the new terms, past or future (default: today)')
       .option('--rate <rate>', 'a fixed yearly rate')
       .option('--margin <rate>', "follow the product's rate, with this margin")
       .option('--count <n>', 'the number of instalments that are left')
       .option('--next-due <date>', 'the next due day, from which later ones are counted')
-      .option('--holiday <n>', 'skip so many due days; all coming instalments move')
+      .option('--holiday <n>', 'skip this many due days, and postpone all coming instalments')
       .option('--without-interest', 'with --holiday: its periods cost no interest')
       .option('--pause-until <date>', 'charge no interest up to and including this day')
       .addOption(
         new Option(
           '--arrears <rule>',
-          'add what is overdue to the principal, or spread it and keep its interest apart',
+          'defer the arrears: capitalise adds them to the principal; spread moves them to the coming instalments, and overdue interest bears no interest',
         ).choices(ARREARS_RULES),
       )
-      .option('--lower-instalment', 'let what is paid ahead lower all coming instalments')
+      .option('--lower-instalment', 'use the prepayments to lower all coming instalments')
       .option(...PREVIEW),
   ).action(change);
   reasoned(
@@ -82,10 +82,10 @@ export function addChanges(loan: Command): void {
       .addOption(
         new Option(
           '--fees <amount>',
-          "so much of the fees and penalty interest, or 'all'",
+          "the amount of fees and penalty interest to waive, or 'all'",
         ).conflicts('interest'),
       )
-      .option('--interest <amount>', "so much of the interest, or 'all'")
+      .option('--interest <amount>', "the amount of interest to waive, or 'all'")
       .option(...FEE),
   ).action(waiveDebt);
   reasoned(loan.command('refund <borrower> <amount>').option(...FEE)).action(refund);

@@ -64,14 +64,14 @@ export const LOAN_IMPORTER: Importer<RunningLoan, ImportPlan> = {
       ...[instalment, next, last].map(money),
     ]);
     const head = ['line', 'borrower', 'loan', 'instalments', 'old core', 'next', 'last'];
-    const verdict = `${plural(differing.length, 'loan')} would have another next instalment than in the old core, or a much larger last one`;
+    const verdict = `${plural(differing.length, 'loan')} would have a different next instalment than in the old core, or a much larger last instalment`;
     const list = isDryRun
       ? `:\n${table([head, ...rows], [0, 2, 3, 4, 5, 6])}`
       : '; --dry-run lists them';
     const remarks = differing.length === 0 ? [] : [`${verdict}${list}`];
     if (moved.length > 0)
       remarks.push(
-        `${plural(moved.length, 'loan')} will be due on the due_day, off which the old core has moved next_due: that of line ${moved[0]!.line} on ${moved[0]!.nextDue}`,
+        `${plural(moved.length, 'loan')} will be due on the due_day, although the old core has moved next_due to a nearby day; for example, the loan in line ${moved[0]!.line} is due on ${moved[0]!.nextDue}`,
       );
     const totals = [
       ['principal', 'principal', sumOf(checked, ({ item }) => item.principal)],

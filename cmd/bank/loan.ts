@@ -38,7 +38,7 @@ interface CorrectFlags extends OrderFlags {
 
 type Send = (bank: BankCalls, order: OrderArgs & { readonly amount: bigint }) => Promise<OrderAck>;
 
-const PAY_IN = "pay the amount in from the institution's cash first";
+const PAY_IN = "first pay the amount into the current account, from the institution's cash account";
 
 export function register(program: Command): void {
   const loan = program.command('loan');
@@ -52,7 +52,7 @@ export function register(program: Command): void {
   order('draw', 'draw', (bank, draw) => bank.draw(draw));
   withOrder(loan.command('repay <borrower> <amount>'))
     .option('--pay-in', PAY_IN)
-    .option('--lower-instalment', 'let what is early lower all coming instalments')
+    .option('--lower-instalment', 'use any prepayment to lower all coming instalments')
     .option(...PREVIEW)
     .action(repay);
   order('fee', 'fee', (bank, fee) => bank.chargeFee(fee));
@@ -62,7 +62,7 @@ export function register(program: Command): void {
   withNumber(
     loan
       .command('show <borrower>')
-      .option('--day <date>', 'give the pay-off figure and the schedule for this day'),
+      .option('--day <date>', 'show the pay-off figure and the schedule for this day'),
   ).action((borrower: string, flags: LoanFlags & { readonly day?: string }) => {
     const day = optionalDay('--day', flags.day);
     return withLoan(borrower, flags, (found) => showLoan(found, day, flags));

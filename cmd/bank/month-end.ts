@@ -42,11 +42,11 @@ export function addMonthEnd(report: Command): void {
     report
       .command('month-end [date]')
       .addOption(
-        new Option('--csv', 'print a row for each, and the totals on stderr').conflicts('json'),
+        new Option('--csv', 'print the list as CSV, and the totals on stderr').conflicts('json'),
       )
       .option(
         '--for-import <folder>',
-        'also write the files that the imports of another cluster read',
+        'also write CSV files into this folder, for the import commands of another cluster',
       ),
   ).action((date: string | undefined, flags: Flags) => {
     const day = optionalDay('date', date);
@@ -167,6 +167,6 @@ function summaryOf(
     ),
     ok
       ? '\nthe totals tie to the balance sheet'
-      : "\nthe totals DIFFER from the balance sheet: other programs have accounts with these codes, or see 'evenkeel day check'",
+      : "\nthe totals DIFFER from the balance sheet: other programs may have accounts with these codes; if not, run 'evenkeel day check'",
   ].join('\n');
 }

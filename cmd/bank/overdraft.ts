@@ -29,9 +29,9 @@ export function addOverdraft(account: Command): void {
       .command('overdraft <customer> [limit]')
       .option(
         '--product <number>',
-        "the loan product that gives the rate (default: the account's, or else the only one)",
+        "the loan product that gives the rate (default: the account's present product, or else the only loan product)",
       )
-      .option('--id <id>', "the order's id; a repeat with it never undoes a later order"),
+      .option('--id <id>', "the order's id; a retry with this id never undoes a later order"),
   ).action(overdraft);
   const withOrder = (usage: string) =>
     withInstitution(withNote(account.command(usage)).option(...ID_OPTION));
@@ -83,7 +83,7 @@ function overdraft(customer: string, limit: string | undefined, flags: Flags): P
     ...(flags.id !== undefined && { id: parseId('--id', flags.id) }),
   };
   if (limit === undefined && Object.keys(order).length > 0)
-    throw new MisuseError('limit is missing: --product and --id belong to an order');
+    throw new MisuseError('limit is missing: --product and --id apply only when you set a limit');
   return forInstitution(flags, async (institution) => {
     const { client, ledger } = institution;
     const party = await partyOf(institution, arg, 'account_unknown');

@@ -28,11 +28,11 @@ export function withShape(command: Command): Command {
   return command
     .option('--first-due <date>', 'the first due day (default: one period after the start)')
     .option('--equal-principal', 'repay equal principal, in place of equal instalments')
-    .option('--interest-only <n>', 'so many of the first instalments have no principal')
+    .option('--interest-only <n>', 'the number of initial instalments that pay only interest')
     .option('--balloon <amount>', 'principal that is due on top of the last instalment')
     .option(
       '--sized-over <n>',
-      'size the instalment for so many periods, and leave the rest as a balloon',
+      'calculate the instalment as if the loan ran for n periods; the principal left at the end is a balloon',
     );
 }
 
@@ -42,7 +42,7 @@ export const SCALE_MAX = 18;
 export const COUNT = ['--count <n>', `the number of instalments, 1 to ${INSTALMENTS_MAX}`] as const;
 export const EVERY = [
   '--every <time>',
-  'the time between them, such as 1mo (or 1m), 2w or 14d',
+  'the time between instalments, such as 1mo (or 1m), 2w or 14d',
 ] as const;
 
 export function scheduleOf(flags: ScheduleFlags): NewSchedule {

@@ -26,7 +26,7 @@ export interface NameFlags {
 export function withNameLedger(command: Command): Command {
   return command.option(
     '--ledger <ledger>',
-    "the ledger of the account's name, if several have it",
+    "the ledger in which to look up the account's name, if several ledgers have that name",
   );
 }
 

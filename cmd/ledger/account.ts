@@ -39,7 +39,7 @@ export function addAccountCommands(account: Command): void {
       '--credits-must-not-exceed-debits',
       'refuse transfers that would take its credits above its debits',
     )
-    .option('--history', 'keep the balances after each transfer for fast reading')
+    .option('--history', 'store the balances after each transfer, to read past balances fast')
     .option('--closed', 'create it permanently closed')
     .option(
       '--spread',

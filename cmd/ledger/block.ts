@@ -55,10 +55,7 @@ export function register(program: Command): void {
     .command('add <account>')
     .option('--debits', 'refuse transfers that debit the account')
     .option('--credits', 'refuse transfers that credit the account')
-    .option(
-      '--amount <amount>',
-      'keep debits away from this amount, which may be more than the account has',
-    )
+    .option('--amount <amount>', 'freeze this amount, which may be more than the balance')
     .requiredOption('--reason <text>', 'why it is blocked, in up to 140 characters')
     .option('--reference <text>', 'a case number that can be searched, of up to 35 characters')
     .option('--until <time>', 'end the block after this day (UTC) or time, such as 2027-01-31')
@@ -238,7 +235,7 @@ async function ensureBlockAccount(
   }
   const { ok, status } = (await client.createAccounts([wanted]))[0]!;
   if (ok) return;
-  const text = `account ${formatId(wanted.id)}, which blocks stand against, was refused: ${status}`;
+  const text = `account ${formatId(wanted.id)}, the contra account for blocks, was refused: ${status}`;
   throw new FailedError(text, { code: status, accountIds: [wanted.id] });
 }
 

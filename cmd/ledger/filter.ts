@@ -27,7 +27,7 @@ export function withFilter(command: Command): Command {
     .option('--ledger <ledger>', 'only in this ledger, by number or currency')
     .option('--code <code>', 'only with this code')
     .option('--reversed', 'newest first')
-    .option('--limit <n>', 'how many at most', '100');
+    .option('--limit <n>', 'the maximum number of results', '100');
 }
 
 export function filterOf(

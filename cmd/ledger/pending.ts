@@ -45,7 +45,8 @@ export function pendingFinder(
 async function lookUp(client: EvenkeelClient, id: bigint): Promise<FoundPending> {
   const [pending] = await client.lookupTransfers([id]).catch((cause: unknown) => {
     if (!(cause instanceof ClientError) || cause.code !== 'permission_denied') throw cause;
-    const hint = 'with --accounts DEBIT,CREDIT and --ledger nothing is looked up';
+    const hint =
+      'give --accounts DEBIT,CREDIT and --ledger, so that the command need not read the pending transfer';
     throw new FailedError(cause.message, { cause, hint });
   });
   if (pending === undefined) throw noTransfer(id);

@@ -30,7 +30,7 @@ it.each<[TransferStatus, string, bigint[]]>([
     ': transfer 6 does not credit account 2',
     [],
   ],
-  ['exists_with_different_ledger', ': this id is of a transfer outside ledger 978', []],
+  ['exists_with_different_ledger', ': this id belongs to a transfer outside ledger 978', []],
   ['pending_transfer_already_voided', ': transfer 6 is voided', []],
   ['exists_with_different_amount', '', []],
 ])('a transfer refused with %s names what it concerns', (status, why, accountIds) => {

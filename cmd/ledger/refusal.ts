@@ -44,18 +44,18 @@ const REASONS: Readonly<Partial<Record<TransferStatus, readonly [Subject, string
   pending_transfer_has_different_credit_account_id: ['pending', 'does not credit account {credit}'],
   pending_transfer_has_different_code: ['pending', 'has another code'],
   pending_transfer_has_different_amount: ['pending', 'has reserved another amount'],
-  exists_with_different_ledger: ['transfer', 'is of a transfer outside ledger {ledger}'],
+  exists_with_different_ledger: ['transfer', 'belongs to a transfer outside ledger {ledger}'],
   exists_with_different_debit_account_id: [
     'transfer',
-    'is of a transfer that does not debit account {debit}',
+    'belongs to a transfer that does not debit account {debit}',
   ],
   exists_with_different_credit_account_id: [
     'transfer',
-    'is of a transfer that does not credit account {credit}',
+    'belongs to a transfer that does not credit account {credit}',
   ],
   exceeds_pending_transfer_amount: ['pending', 'has reserved less'],
   id_already_failed: ['transfer', 'was refused before, and stays refused'],
-  id_too_old: ['transfer', 'is from before the horizon, and may have been booked then'],
+  id_too_old: ['transfer', 'is from before the archive horizon, and may have been booked then'],
   exists_archived: ['transfer', 'was booked, and its transfer is archived'],
   pending_transfer_archived: ['pending', 'is archived, and is not pending any more'],
 };
@@ -65,7 +65,7 @@ const AMBIGUOUS = [
   'is the id of several holds; choose one with --accounts and --ledger',
 ] as const;
 const DEPOSIT_HINT =
-  "it is a term deposit, which takes and pays nothing before its maturity, or a deposit that has ended; 'evenkeel deposit close' ends one early";
+  "it is a term deposit, which is locked until its maturity, or a deposit that has ended; 'evenkeel deposit close' ends a term deposit early";
 export const PROOF_HINT =
   "'evenkeel audit prove transfer ID FILE --backup PLACE' finds an archived transfer in the backup";
 
@@ -118,11 +118,11 @@ function hintOf(status: TransferStatus, names: string): string | undefined {
   if (status.endsWith('_account_not_found'))
     return `'evenkeel account create ${names}' makes the account`;
   if (status === 'exceeds_credits' || status === 'exceeds_debits')
-    return `'evenkeel account show ${names}' shows its balance, and what holds and blocks leave of it`;
+    return `'evenkeel account show ${names}' shows its balance, and how much is available after holds and blocks`;
   if (status.endsWith('_account_blocked')) return `'evenkeel block list ${names}' shows why`;
   if (status === 'amount_block_needs_debit_limit') return 'block it with --debits instead';
   if (status === 'reserved_flag')
-    return 'flags: the server is too old for these; upgrade all servers';
+    return 'flags: the server is too old for these flags; upgrade all servers';
   if (status.endsWith('_blocking_flags')) return "'evenkeel block lift' lifts it";
   if (status.includes('_the_same_ledger'))
     return `'evenkeel account show ${names}' shows their ledgers`;

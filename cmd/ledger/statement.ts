@@ -60,7 +60,7 @@ const SKIPPED_MAX = 2_000;
 export function register(program: Command): void {
   withConnection(
     withTimes(asList(withNameLedger(program.command('statement <account>'))))
-      .option('--limit <n>', `only the latest so many (default: ${LIMIT}, or all with --from)`)
+      .option('--limit <n>', `the latest n transfers (default: ${LIMIT}, or all with --from)`)
       .option('--all', 'list all transfers, not only the latest')
       .addOption(
         new Option('--day <date>', "list all transfers of an institution's business day").conflicts(
@@ -76,8 +76,8 @@ export function register(program: Command): void {
         ]),
       )
       .option('--code <code>', 'only transfers with this code')
-      .option('--debits', 'only those that debit the account')
-      .option('--credits', 'only those that credit it')
+      .option('--debits', 'only transfers that debit the account')
+      .option('--credits', 'only transfers that credit the account')
       .option('--details', 'show ids, times, pending transfers and transfers of 0')
       .addOption(
         new Option('--camt053', 'write the whole period as ISO 20022 camt.053').conflicts([

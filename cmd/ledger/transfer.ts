@@ -61,26 +61,30 @@ export function register(program: Command): void {
       '--id <id>',
       "the transfer's id; give the same one to retry safely (default: a new one)",
     )
+    .optionsGroup('Reserving an amount:')
     .option('--pending', 'only reserve the amount, to be posted or voided later')
     .option(
       '--timeout <seconds>',
       'with --pending: release the amount automatically after this time',
     )
+    .option('--closing-debit', 'with --pending: close the debit account')
+    .option('--closing-credit', 'with --pending: close the credit account')
+    .optionsGroup('Posting or voiding a pending transfer:')
     .option('--post <id>', 'post the pending transfer with this id')
-    .option('--amount <amount>', 'with --post: how much of it (default: all)')
+    .option('--amount <amount>', 'with --post: the amount to post (default: all)')
     .option('--void <id>', 'release the pending transfer with this id')
     .option(
       '--accounts <debit,credit>',
-      "with --post or --void, and --ledger: the pending transfer's accounts, for a writer who may not read it",
+      "the pending transfer's accounts, if you have no right to read the transfer; needs --ledger",
     )
+    .optionsGroup('Balance limits of a new transfer:')
     .option('--balancing-debit', 'book at most what the debit account has')
     .option('--balancing-credit', 'book at most what the credit account owes')
     .option(
       '--overdrawing',
-      'book it even if the debit account lacks the money; needs the role overdrawer',
+      'book it even if the debit account has insufficient funds; needs the role overdrawer',
     )
-    .option('--closing-debit', 'with --pending: close the debit account')
-    .option('--closing-credit', 'with --pending: close the credit account')
+    .optionsGroup('Options:')
     .option(
       '--imported-at <time>',
       'import a transfer that was made at this day or time, such as 2020-02-15T12:00:00+08:00',
@@ -113,7 +117,7 @@ async function run(args: Args, flags: Flags): Promise<void> {
   const extras: Extras = { ...userDataOf(flags), ...(note && { note }) };
   if (kind.kind === 'resolution') {
     if (args[0] !== undefined) {
-      throw new MisuseError('--post and --void take no accounts: they are those of the transfer');
+      throw new MisuseError('--post and --void take no accounts: the pending transfer names them');
     }
     if (flags.amount !== undefined && flags.void !== undefined) {
       throw new MisuseError('--amount needs --post');

@@ -24,17 +24,17 @@ export function register(program: Command): void {
   const command = program
     .command('note')
     .command('erase <id...>')
-    .option('--backup <place>', 'erase them in this backup too, also if they are archived')
+    .option('--backup <place>', 'also erase the notes in this backup, including archived notes')
     .option(
       '--former-cluster <id>',
-      'the backup may be of this cluster, before a restore or promotion; repeatable',
+      'accept a backup made under this cluster id, before a restore or promotion; repeatable',
       addValue,
     );
   for (const option of [identityOption(), ...recipientOptions()]) command.addOption(option);
   withConnection(command).action((given: string[], flags: Flags) => {
     const { backup, formerCluster, identity, recipient, recipientsFile } = flags;
     if (backup === undefined && (formerCluster ?? identity ?? recipient ?? recipientsFile))
-      throw new MisuseError('--former-cluster, --identity and recipients go with --backup');
+      throw new MisuseError('--former-cluster, --identity and recipients need --backup');
     if (given.length > ERASED_IDS_MAX) {
       throw new MisuseError(
         `${given.length} ids, at most ${ERASED_IDS_MAX}: erase the others with another command`,
@@ -64,7 +64,7 @@ async function erase(client: EvenkeelClient, ids: readonly bigint[], flags: Flag
   }
   if (missing.length === 0) return;
   throw new FailedError(
-    `${missing.length} of ${ids.length} transfers do not exist, or not in the ledgers of your role compliance: check the ids`,
+    `${missing.length} of ${ids.length} transfers do not exist, or are in ledgers where you do not have the role compliance: check the ids`,
     { code: 'not_found' },
   );
 }

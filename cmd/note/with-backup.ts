@@ -75,7 +75,7 @@ export async function eraseWithBackup(
     const erased = await eraseInBackup(now, store, recipients, [...found, ...left], unknown);
     const running = unfinished ?? baseSince(now.backup, await Backup.open(store, null, identities));
     if (running !== undefined) {
-      const text = `${running} is unfinished, and its run may yet store the texts; repeat this command after a run has ended, or delete that folder if its run is dead`;
+      const text = `${running} is unfinished, and the backup job that writes it may still store the notes; repeat this command after a backup job has ended, or delete that folder if its job has died`;
       throw new FailedError(text, { code: 'unavailable' });
     }
     return results.map(({ id, status }) => ({

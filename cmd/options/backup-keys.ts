@@ -27,7 +27,7 @@ export const identityOption = (): Option =>
   repeated('--identity <file>', "secret keys of an encrypted backup, as 'age-keygen' writes them");
 
 export const recipientOptions = (): Option[] => [
-  repeated('--recipient <key>', 'encrypt to this public key of age, age1...'),
+  repeated('--recipient <key>', 'encrypt to this age public key (age1...)'),
   repeated('--recipients-file <file>', 'encrypt to the public keys in this file, one a line'),
 ];
 
@@ -53,7 +53,7 @@ export async function identitiesIn({ identity }: IdentityFlags): Promise<Identit
  */
 function keysIn(flag: string, file: string): GivenKey[] {
   // If a secret key was typed in place of the file name, no error message may echo it.
-  if (/AGE-SECRET-KEY-/i.test(file)) throw new Error(`${flag} takes a file, and no secret key`);
+  if (/AGE-SECRET-KEY-/i.test(file)) throw new Error(`${flag} takes a file, not the key itself`);
   const keys = readTextFile(file)
     .split('\n')
     .map((line, i) => ({ key: line.trim(), source: `${flag} ${file}, line ${i + 1}` }))

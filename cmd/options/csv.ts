@@ -18,7 +18,7 @@ export function withCsvFormat(command: Command, encodings: string, byDefault: st
     `how to read a date such as 01/02/26 ${byDefault}`,
   );
   return command
-    .option('--encoding <name>', `such as ${encodings} ${byDefault}`)
+    .option('--encoding <name>', `the file's character encoding, such as ${encodings} ${byDefault}`)
     .addOption(decimal.choices(['point', 'comma']))
     .addOption(order.choices(['dmy', 'mdy', 'ymd']));
 }

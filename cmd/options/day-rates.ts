@@ -15,12 +15,12 @@ export function withRates(command: Command): Command {
   return command
     .option(
       '--max-read-rate <n>',
-      'loans and deposits read a second; a higher rate slows other requests',
+      'the most loans and deposits to read per second; a higher rate slows other requests',
       `${DEFAULT_RATES.readsPerSecondMax}`,
     )
     .option(
       '--max-charge-rate <n>',
-      'loans charged a second; a higher rate slows other requests',
+      'the most loans to charge per second; a higher rate slows other requests',
       `${DEFAULT_RATES.chargesPerSecondMax}`,
     );
 }

@@ -22,7 +22,11 @@ export function withNote(command: Command): Command {
     .option('--text <text>', 'what the booking is for, in up to 140 characters')
     .option('--party-name <name>', "the other party's name")
     .option('--party-account <number>', "the other party's IBAN or account number")
-    .option('--metadata <key=value>', 'a pair of your own; repeatable, up to 8 times', addValue);
+    .option(
+      '--metadata <key=value>',
+      'your own key and value; repeatable, up to 8 times',
+      addValue,
+    );
 }
 
 /**

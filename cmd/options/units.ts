@@ -5,10 +5,10 @@ export function withUnits(command: Command, byDefault: string): Command {
   return command
     .option(
       '--units <n>',
-      `number of units (shards), spare ones included, which cannot be changed later (default: ${byDefault})`,
+      `number of units (shards), including spare units; it cannot be changed later (default: ${byDefault})`,
     )
     .option(
       '--spare-units <n>',
-      'how many of the units stay nearly empty, for the customers of later years. Without --units, one more unit holds all others, but 0 gives 4 even units (default: 0 with --units)',
+      'how many of the units stay nearly empty, as a reserve for future customers (default with --units: 0). Without --units, the cluster gets these spare units and one busy unit; --spare-units 0 alone gives 4 equal units',
     );
 }

@@ -60,7 +60,7 @@ export async function calendarOf(
     const institution = await Institution.find(client, ledger, units);
     if (institution !== null) return { institution, today: await institution.today() };
     if (!hasBankId(id, ledger.number, code)) return 'utc';
-    const text = `the control records of ${ledger.currency} are hidden; ask for the role reader for its whole ledger`;
+    const text = `you may not read the control records of ${ledger.currency}, which define its business days; ask for the role reader for its whole ledger`;
     throw new BankError('institution_unknown', text);
   };
   if (isNeeded) return read();
@@ -108,15 +108,12 @@ export async function statementPeriod(
     if (first > last) {
       const days = `${formatDay(firstDay)} to ${formatDay(current)}`;
       const field = month === undefined ? '--from, --to' : '--month';
-      throw new BankError(
-        'bad_input',
-        `${field}: the period has none of the business days ${days}`,
-      );
+      throw new BankError('bad_input', `${field}: the period is outside the business days ${days}`);
     }
     return named(await businessDays(institution, account, today, first, last), first, last);
   }
   if (day !== undefined)
-    throw new BankError('institution_unknown', `--day: ledger ${account.ledger} is no institution`);
+    throw new BankError('institution_unknown', `--day: ledger ${account.ledger} is not a bank`);
   const times = timesOf({ ...(from !== undefined && { from }), ...(to !== undefined && { to }) });
   const now = BigInt(await ClusterClock.of(client).read()) * MS_NS;
   const end = times.to !== undefined && times.to < now ? times.to : now;

@@ -43,7 +43,9 @@ export async function* notedRows<Row extends BookedTransfer>(
       } catch (error) {
         if (isNeeded || !(error instanceof ClientError)) throw error;
         asksForHolds = false;
-        console.error("warning: not all units answer, so posts and voids lack their holds' notes");
+        console.error(
+          "warning: not all units answer, so posts and voids are shown without their holds' notes",
+        );
       }
     }
     for (const row of chunk) {
