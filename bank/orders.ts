@@ -168,7 +168,7 @@ export async function reverseRepayment(loan: Loan, reversal: Reversal): Promise<
 export async function setLimit(loan: Loan, limit: NewLimit): Promise<Receipt> {
   if (limit.limit > 0n) await assertMayOwe(loan, limit.id);
   if (isLine(loan)) return setLimitOfLine(loan, limit);
-  refuse('limit', 'an instalment loan has none to change; open another loan');
+  refuse('limit', 'an instalment loan has no limit to change; open another loan');
 }
 
 /**
@@ -229,7 +229,7 @@ export async function waive(loan: Loan, waiver: Waiver): Promise<AmountReceipt> 
   if (waiver.debt !== 'fees' && waiver.debt !== 'interest')
     refuse('debt', 'must be fees or interest');
   if (waiver.debt === 'interest' && waiver.fee !== undefined)
-    refuse('fee', 'a waiver of interest has none; leave it out');
+    refuse('fee', 'a waiver of interest does not name a fee; leave it out');
   assertRelief(loan, waiver, 'a waiver');
   return (isLine(loan) ? waiveOnLine : waiveEvent)(loan, waiver);
 }
@@ -242,7 +242,8 @@ export async function refundFee(
   loan: Loan,
   refund: FeeRefund,
 ): Promise<AmountReceipt & { readonly interest: bigint }> {
-  if (refund.amount === undefined && !refund.all) refuse('amount', 'missing; give it, or all');
+  if (refund.amount === undefined && !refund.all)
+    refuse('amount', 'missing; give an amount, or all');
   assertRelief(loan, refund, 'a refund');
   const receipt = await (isLine(loan) ? refundOnLine : refundEvent)(loan, refund);
   const fees = refund.fee === undefined ? [] : (await readSchedule(loan)).fees;
@@ -271,7 +272,7 @@ export async function undoOrder(loan: Loan, undoing: Undoing): Promise<Receipt> 
   await assertMayOwe(loan, undoing.id);
   if (!isLine(loan)) return repriced(loan, undoEvent(loan, undoing));
   if (undoing.orderId === undefined) return repriced(loan, undoWriteOffOfLine(loan, undoing));
-  refuse('order', 'of a credit line only the write-off can be undone; leave it out');
+  refuse('order', 'on a credit line only the write-off can be undone; leave the order out');
 }
 
 /**
@@ -355,7 +356,7 @@ async function assertMayOwe(loan: Loan, id: bigint): Promise<void> {
 
 function assertRelief(loan: Loan, order: FeeRefund, what: string): void {
   assertOrder({ ...order, amount: order.amount ?? 1n });
-  if (order.all && order.amount !== undefined) refuse('amount', 'give either this or all');
+  if (order.all && order.amount !== undefined) refuse('amount', 'give either an amount or all');
   if (!order.note?.text?.trim()) refuse('reason', `missing; ${what} needs one`);
   if (order.fee !== undefined && isLine(loan))
     refuse('fee', "a credit line's fees have no names; give an amount alone");

@@ -53,7 +53,7 @@ export async function refusalOfNewCredit(
     const debt = number === null ? 'the overdraft' : `loan ${number}`;
     const orElse =
       on === 'overdraft' && number === null && !isLost
-        ? ', or set a limit of no more than is overdrawn'
+        ? ', or set a limit of at most the overdrawn amount'
         : '';
     return new BankError(
       'in_arrears',

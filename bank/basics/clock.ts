@@ -120,7 +120,7 @@ export class ClusterClock {
     }
     throw new ClientError(
       'unavailable',
-      'the server hears no majority, and does not know the time',
+      'the server cannot reach a majority, and so does not know the time',
     );
   }
 }

@@ -38,7 +38,7 @@ async function loansAgainst(institution: Institution, { id }: Account): Promise<
       ? (await nextVersion(loan)).number > 0
       : (await findGrant(loan)) !== undefined;
     if (!isOpen) {
-      found.push(`${name} is being opened (repeat that if it broke off, and cancel the loan)`);
+      found.push(`${name} is being opened (repeat an interrupted opening, then cancel it)`);
       continue;
     }
     const { undrawn, claim } = await readCredit(loan);
@@ -88,5 +88,5 @@ async function holdsAgainst(institution: Institution, account: Account): Promise
     if (!(error instanceof ArchivedError)) throw error;
   }
   if (left > 0n) holds.push(`older holds reserve ${text(left)} (post or void them)`);
-  return [...holds, ...blocks.map(({ id }) => `block ${formatId(id)} stands (have it lifted)`)];
+  return [...holds, ...blocks.map(({ id }) => `block ${formatId(id)} is active (have it lifted)`)];
 }

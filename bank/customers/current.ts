@@ -59,7 +59,7 @@ export async function openAccount(
     if (names.some((one) => one.name !== null) && !names.some((one) => one.name === name))
       throw new BankError(
         'account_differs',
-        `name: the current account of customer ${formatId(party)} has another one; a customer has one such account, to which 'evenkeel account claim' gives further names`,
+        `name: the current account of customer ${formatId(party)} has another IBAN or account number; a customer has only one current account, and 'evenkeel account claim' adds further names to it`,
       );
     await assertClaimable(
       client,
@@ -145,5 +145,5 @@ export function idsTaken(party: bigint): never {
 
 export function assertParty(field: string, party: bigint): void {
   if (party < 1n || party > PARTY_MAX)
-    throw new BankError('bad_input', `${field}: must be a party, 1 to 2^64-3`);
+    throw new BankError('bad_input', `${field}: must be a party number, 1 to 2^64-3`);
 }

@@ -103,7 +103,7 @@ export async function checkDay(
   const named = (code: number) => (chart?.get(code)?.name ? ` (${chart.get(code)!.name})` : '');
   const wrong = differing.map(
     (code) =>
-      `code ${code}: the cut kept ${amount(stored(code))}, and its accounts add up to ${amount(sums.get(code) ?? 0n)}${named(code)}`,
+      `code ${code}: the day's close recorded ${amount(stored(code))}, but the accounts add up to ${amount(sums.get(code) ?? 0n)}${named(code)}`,
   );
   const exactOwed = [...accrued].reduce(
     (exact, [product, { carried }]) =>
@@ -112,7 +112,7 @@ export async function checkDay(
   );
   if (exactOwed !== seen.accrued * EXACT_UNIT)
     wrong.push(
-      `accrued interest is ${amount(seen.accrued)}, and the loans owe ${amount(exactOwed / EXACT_UNIT)} of it`,
+      `accrued interest is ${amount(seen.accrued)}, but the loans have accrued ${amount(exactOwed / EXACT_UNIT)}`,
     );
   wrong.push(...payable.differences(), ...wrongUses);
   const counted = present.terms.some(({ deposit }) => deposit) && { deposits: seen.deposits };

@@ -246,7 +246,7 @@ async function assertNext(
   if (firsts.every(({ transfers }) => transfers.length === 0)) return;
   throw new BankError(
     'day_stale',
-    `the loans and deposits of ${ledger.currency} count from its first day ${formatDay(open)}, long before it was opened, and would bear interest for all days since; correct firstDay with 'evenkeel bank open', or if it is right, close that date by itself`,
+    `the loans and deposits of ${ledger.currency} count from its first day ${formatDay(open)}, long before the institution was opened, and would bear interest for all days since; correct firstDay with 'evenkeel bank open'. If firstDay is right, first close only that date`,
   );
 }
 

@@ -141,7 +141,7 @@ export function assertShown({ ledger }: Institution, { ledgers }: TrialBalance):
   if (ledgers.some((one) => one.ledger === ledger.number)) return;
   throw new BankError(
     'refused',
-    `the trial balance lacks ${ledger.currency}; use a caller who is reader and writer of that whole ledger`,
+    `${ledger.currency} is missing from the trial balance; use a caller who is reader and writer of that whole ledger`,
   );
 }
 

@@ -258,7 +258,7 @@ export async function checkOverdrafts(
     const [used, recorded] = [positions[i]?.amount, histories[i]!.bookedOn(day).amount];
     if (used !== undefined && used !== recorded)
       checked.wrong.push(
-        `customer ${party} has used ${institution.amountText(used)} of an overdraft, and bears interest on ${institution.amountText(recorded)}`,
+        `customer ${party} has used ${institution.amountText(used)} of an overdraft, but is charged interest on ${institution.amountText(recorded)}`,
       );
   }
   return checked;

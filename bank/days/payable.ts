@@ -85,12 +85,15 @@ export class PayableCheck {
     const lines = [...this.#owed].flatMap(([code, exact]) => {
       const booked = this.#booked.get(code) ?? 0n;
       if (exact === booked * EXACT_UNIT) return [];
-      return `accrued interest payable (code ${code}) is ${amount(booked)}, and the deposits have earned ${amount(exact / EXACT_UNIT)} of it`;
+      return `accrued interest payable (code ${code}) is ${amount(booked)}, but the deposits have earned ${amount(exact / EXACT_UNIT)}`;
     });
     const { count, first } = this.#unlocked;
     if (count === 0) return lines;
     const which = count === 1 ? `term ${first} is` : `term ${first} and ${count - 1} more are`;
-    return [...lines, `${which} not locked; the next day's work mends that unless a block stands`];
+    return [
+      ...lines,
+      `${which} not locked; the next end-of-day processing restores the lock, unless the deposit is blocked`,
+    ];
   }
 
   /**

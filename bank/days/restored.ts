@@ -28,7 +28,7 @@ export async function closeArchivedDays(
   if (found !== wanted)
     throw new BankError(
       'refused',
-      `${ledger.currency} has other transfers up to the horizon in the restored cluster; restore this cluster's backup to the first cut after epoch ${epoch}`,
+      `${ledger.currency} has other transfers in the restored cluster than in this cluster, up to the archive horizon; restore this cluster's backup to the first cut after epoch ${epoch}`,
     );
   const balance = await takeTrialBalance([institution], restored);
   assertShown(institution, balance);

@@ -263,6 +263,6 @@ async function bookTotal(
   if (booked !== 'differs') return;
   throw new BankError(
     'totals_differ',
-    `${currency} has another total of product ${product} for ${formatDay(day)} than the ${formatAmount(amount, scale)} that the books give now; nothing more is booked, and 'evenkeel day check' may tell why`,
+    `${currency} already has an interest total of product ${product} for ${formatDay(day)}, which differs from the ${formatAmount(amount, scale)} calculated now; nothing more is booked. Run 'evenkeel day check' to look for the cause`,
   );
 }

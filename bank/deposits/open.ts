@@ -90,7 +90,7 @@ export async function openDeposit(
   if (maturity !== null && maturity <= businessDay(institution, await institution.today()))
     refuse(
       'until',
-      `${formatDay(maturity)} has come, and nothing was paid in; open another deposit`,
+      `${formatDay(maturity)} is not in the future, and nothing was paid in; open another deposit`,
     );
   await (request.renew ? needVersion(institution, 3) : institution.fixFirstDay());
   const deposit = await createDeposit(planned, request);
@@ -142,7 +142,7 @@ export function assertRequest(request: NewDeposit): void {
     refuse('renew', 'only a term deposit renews; name the day on which it ends');
   if (fixedRate === undefined) return;
   if (isVariable)
-    refuse('rate', 'a variable deposit has none of its own; leave one of the two out');
+    refuse('rate', 'a variable deposit has no fixed rate; leave out either rate or variable');
   if (!Number.isInteger(fixedRate) || fixedRate < 0 || fixedRate > RATE_MAX)
     refuse('rate', 'must be 0% to 1000%');
 }
@@ -174,7 +174,7 @@ function fixedRateOf(
   if (deposit!.bands && deposit!.tiers.length > 0)
     refuse(
       'rate',
-      `product ${product} has bands, and so no single rate to fix; give one, or make the deposit variable`,
+      `product ${product} has bands, and so no single rate to fix; give a rate, or make the deposit variable`,
     );
   return tierOf([{ above: 0n, rate }, ...deposit!.tiers], amount!).rate;
 }

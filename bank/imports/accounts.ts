@@ -87,7 +87,7 @@ async function check(request: RunningAccount, scope: ImportScope): Promise<Impor
   if (-balance > limit ? !isWithin(arrearsSince ?? 0, 1, asOf) : arrearsSince !== undefined)
     refuse(
       'arrears-since',
-      'an account that is beyond its limit needs the first day of that, up to the day of the import, and no other has one',
+      'give it only for an account that is beyond its limit, where it is required: the day on which the account went beyond the limit, no later than the day of the import',
     );
   if (needsOverdraft(request)) {
     const overdraft = current && (await Overdraft.find(institution, present, party));

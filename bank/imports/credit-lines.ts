@@ -78,7 +78,7 @@ async function check(
   if (arrears > 0n && !isWithin(arrearsSince ?? 0, 2, asOf))
     refuse(
       'arrears-since',
-      'must be the due day of the oldest unpaid interest, up to the day of the import',
+      'must be the due day of the oldest unpaid interest, no later than the day of the import',
     );
   return { asOf, isNew: true };
 }

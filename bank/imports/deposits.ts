@@ -156,14 +156,14 @@ async function check(
     // It earns from its first day, so amounts as of a later day would count some interest twice.
     const day = formatDay(existing.contract.firstDay);
     if (request.asOf !== undefined && request.asOf !== existing.contract.firstDay)
-      refuse('as-of', `an import as of ${day} has begun this deposit; repeat that one first`);
+      refuse('as-of', `an import as of ${day} has begun this deposit; repeat that import first`);
     return { deposit: existing, isNew: true };
   }
   const firstDay = request.asOf ?? present.today;
   const then = stateAsOf(institution, present, firstDay);
   const day = `${formatDay(firstDay)}, the day of the import`;
   if (start === 0 || start < (maturity === null ? START_MIN : 1) || start > firstDay)
-    refuse('start', `must be from 1970-01-02, or for savings from 1901, to ${day}`);
+    refuse('start', `must be from 1970-01-02 (for savings, from 1901) to ${day}`);
   if (renew !== undefined && maturity! < firstDay)
     refuse('until', `must not be before ${day}; give the term that is running then`);
   const terms = termsToOpenWith(institution, then, product, 'deposit');

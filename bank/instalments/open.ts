@@ -57,7 +57,7 @@ export async function openInstalmentLoan(
   if (existing === null && start < today)
     throw new BankError(
       'bad_input',
-      `start: lies in the past; take ${formatDay(today)} or a later day`,
+      `start: is in the past; take ${formatDay(today)} or a later day`,
     );
   if (request.firstDue !== undefined) await needVersion2(institution);
   const instalments = timingIn(agreement, fixedRate !== undefined);
@@ -85,7 +85,7 @@ export function assertNumberAndRate(
     throw new BankError('bad_input', 'loan: 0 is for a credit line; take a number from 1 on');
   if (fixedRate === undefined) return;
   if (margin)
-    throw new BankError('bad_input', 'margin: a fixed rate has none; leave one of the two out');
+    throw new BankError('bad_input', 'margin: not possible with a fixed rate; leave one out');
   if (!Number.isInteger(fixedRate) || fixedRate < 0 || fixedRate > RATE_MAX)
     throw new BankError('bad_input', 'rate: must be 0% to 1000%');
 }

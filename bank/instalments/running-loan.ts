@@ -112,7 +112,7 @@ export function agreementFor(
   if (nextDue < today)
     refuse(
       'next-due',
-      `${loan.dayOfMonth ? `its due day ${formatDay(nextDue)} ` : ''}lies before ${formatDay(today)}, the day of the import; give the next day that is to come, and what is unpaid as arrears`,
+      `${loan.dayOfMonth ? `its due day ${formatDay(nextDue)} ` : ''}is before ${formatDay(today)}, the day of the import; give the next coming due day, and give unpaid instalments as arrears`,
     );
   for (const [field, amount] of Object.entries({
     instalment,
@@ -123,7 +123,7 @@ export function agreementFor(
     if (amount) assertAmount(field, amount);
   assertAccrued(loan);
   if (loan.arrears === undefined && arrearsSince !== undefined)
-    refuse('arrears', 'missing, although they have a first day; give what is overdue, or 0');
+    refuse('arrears', 'missing, although their first day is given; give the overdue amount, or 0');
   if (arrearsInterest > arrears)
     refuse('arrears-interest', 'is more than the arrears, of which it is a part');
   if (arrears - arrearsInterest > principal)
@@ -134,10 +134,10 @@ export function agreementFor(
   )
     refuse(
       'arrears-since',
-      'must be the due day of the oldest unpaid instalment, up to the day of the import and before the next due day',
+      'must be the due day of the oldest unpaid instalment, no later than the day of the import, and before the next due day',
     );
   if (loan.count === undefined && !instalment)
-    refuse('count', 'missing; give the instalments that are left, or their size');
+    refuse('count', 'missing; give the number of instalments left, or the instalment amount');
   const schedule = scheduleOf({ ...loan, count: loan.count ?? 1, firstDue: nextDue }, nextDue - 1);
   const rules = { ...schedule, dayCount, rounding, repayment, early };
   const notDue = principal - arrears + arrearsInterest;

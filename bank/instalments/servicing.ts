@@ -169,7 +169,7 @@ function reliefEvent(
   if (shares.length > SHARES_MAX)
     return new BankError(
       'bad_input',
-      `amount: is for more than ${SHARES_MAX} fees; give it in parts`,
+      `amount: covers more than ${SHARES_MAX} fees; split it into several orders`,
     );
   return { kind: relief === 'waived' ? 'waiver of fees' : 'refund', day, amount, shares };
 }

@@ -176,7 +176,7 @@ export async function storeChart(
     // The client's own retry of a successful request also reports `exists`.
     if (booked === 'exists') entered = changed.length;
   }
-  throw new BankError('refused', 'others kept changing the chart; ask again');
+  throw new BankError('refused', 'other callers kept changing the chart; try again');
 }
 
 function chartEntry({ code, name, class: codeClass }: ChartCode): ControlEntry {

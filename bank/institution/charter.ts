@@ -170,7 +170,7 @@ export function parseCharter(json: unknown): Charter {
     if (from < firstDay)
       throw new BankError(
         'bad_input',
-        `terms.${i}.from: lies before firstDay; take that day, or a later one`,
+        `terms.${i}.from: is before firstDay; take that day, or a later one`,
       );
     if (terms.findIndex((other) => other.product === product && other.from === from) < i)
       throw new BankError(
@@ -290,7 +290,7 @@ function termsIn(
     if (unarrangedOverdrafts && terms.dayCount === 'MONTH/12')
       throw new BankError(
         'bad_input',
-        `${path}dayCount: an overdraft counts by the day; take another than MONTH/12`,
+        `${path}dayCount: overdraft interest is counted by the day; use a day count other than MONTH/12`,
       );
     const optional = {
       ...(Object.values(late).some(Boolean) && { late }),

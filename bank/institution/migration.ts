@@ -20,7 +20,7 @@ export async function assertAgainst(institution: Institution, code: number): Pro
   const [chart, { terms }] = await Promise.all([chartOf(institution), institution.present()]);
   const todo = "add one for the migration to the chart with 'evenkeel bank open'";
   if (!['asset', 'liability', 'equity'].includes(chart.get(code)?.class ?? ''))
-    refuse('against', `${code} is no code of an asset, a liability or equity; ${todo}`);
+    refuse('against', `${code} is not the code of an asset, a liability or equity; ${todo}`);
   const isBanks = isFixedCode(code) || chart.get(code) === BANK_CHART.get(code);
   if ((isBanks && code !== OwnCode.cash) || code === blockAccount(1).code)
     refuse('against', `${code} is one of the bank's own codes; ${todo}`);

@@ -132,7 +132,7 @@ function assertSame(field: string, holds: string, wanted: string): void {
   if (holds === wanted) return;
   throw new BankError(
     'institution_differs',
-    `${field}: the institution has ${holds}, which its first close, numbered loan or deposit has fixed; write that in place of ${wanted}`,
+    `${field}: the institution has ${holds}, which can't change once it has a closed day, a numbered loan or a deposit; write that value in place of ${wanted}`,
   );
 }
 
@@ -281,5 +281,5 @@ function isSame(terms: Terms, other: Terms | undefined): boolean {
 }
 
 function keptChanging(): BankError {
-  return new BankError('refused', 'others kept changing the institution; ask again');
+  return new BankError('refused', 'other callers kept changing the institution; try again');
 }

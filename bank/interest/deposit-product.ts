@@ -44,7 +44,7 @@ export function assertRules(path: string, { rate, dayCount, deposit }: Terms): v
   for (const [i, tier] of tiers.entries()) {
     if (tier.above <= (tiers[i - 1]?.above ?? 0n) || tier.above > 10n ** 30n)
       throw refuse(
-        `tiers.${i}.above: must be above ${i === 0 ? '0, where the rate holds' : 'that of the tier before'}, and at most 10^30 minor units; list the tiers from the lowest balance up`,
+        `tiers.${i}.above: must be above ${i === 0 ? '0, where the base rate applies' : "the previous tier's amount"}, and at most 10^30 minor units; list the tiers from the lowest balance up`,
       );
     if (!isRate(tier.rate, RATE_MAX)) throw refuse(`tiers.${i}.rate: must be 0% to 1000%`);
   }

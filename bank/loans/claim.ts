@@ -71,7 +71,7 @@ export async function refusalToUndo(loan: Loan, claim: bigint | null): Promise<B
 export function writtenOff(loan: Loan, what: string): BankError {
   return new BankError(
     'written_off',
-    `loan: ${nameOf(loan)} is written off, so ${what} is not possible; only a repayment is, which counts as a recovery, and the reversal of a recovery; 'evenkeel loan undo' takes back a write-off that was a mistake`,
+    `loan: ${nameOf(loan)} is written off, so ${what} is not possible; you can only book a repayment, which counts as a recovery, or reverse a recovery. If the write-off was a mistake, use 'evenkeel loan undo'`,
   );
 }
 

@@ -54,9 +54,9 @@ export async function fundedRefund(
 function shortageOf(loan: Loan, free: bigint, lacking: bigint, head: NewTransfer): BankError {
   const text = (minor: bigint) => loan.institution.amountText(minor);
   const lacks = `the current account lacks ${text(lacking)} for that; have it paid in first`;
-  const reversal = `repayment: what it left over goes back too, or later repayments would have paid more, and ${lacks}`;
+  const reversal = `repayment: the reversal also debits the current account, for any unused part of this repayment or because later repayments would have paid more, but ${lacks}`;
   const messages: Record<number, string> = {
-    [TransferCode.backdatedDraw]: `amount: later repayments would have paid this draw's interest, and ${lacks}`,
+    [TransferCode.backdatedDraw]: `amount: later repayments would have paid this draw's interest, but ${lacks}`,
     [TransferCode.reversal]: reversal,
     [TransferCode.instalmentReversal]: reversal,
   };

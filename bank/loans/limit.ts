@@ -56,7 +56,7 @@ export async function setLimitOfLine(
     if (before === undefined)
       throw new BankError(
         'loan_unknown',
-        `borrower: the opening of the loan of ${formatId(loan.party)} broke off; repeat 'evenkeel loan open'`,
+        `borrower: the opening of the loan of ${formatId(loan.party)} was interrupted; repeat 'evenkeel loan open'`,
       );
     if (credit.claim !== null && !(await isIdBooked(loan, head))) throw writtenOff(loan, what);
     if (!credit.hasOverLimit) await createMemoAccounts(loan, [head], []);

@@ -182,7 +182,7 @@ export async function bookedBefore(
   if (first === undefined && (await statusOfId(loan, head)) === 'id_too_old')
     throw new BankError(
       'id_too_old',
-      `id: ${formatId(id)} is from before the horizon, and the loan has no such order; use a new one`,
+      `id: ${formatId(id)} is from before the archive horizon, and the loan has no such order; use a new id`,
     );
   if (
     first === undefined ||

@@ -78,7 +78,7 @@ export function amountToRefund(
   if (paid > 0n && (amount ?? paid) <= paid) return amount ?? paid;
   return new BankError(
     'more_than_paid',
-    `amount: ${loan.institution.amountText(paid)} of these fees are paid and not refunded; refund no more, and waive what is still owed`,
+    `amount: ${loan.institution.amountText(paid)} of these fees are paid and not refunded; refund at most that amount, and waive fees that are still owed`,
   );
 }
 

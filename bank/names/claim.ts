@@ -99,7 +99,7 @@ export async function assertClaimable(
 function taken(holder: bigint, ledger: number): BankError {
   return new BankError(
     'name_taken',
-    `name: account ${formatId(holder)} of ledger ${ledger} has it, and a name never moves; take another`,
+    `name: account ${formatId(holder)} of ledger ${ledger} already has this name, and a name never moves to another account; choose another name`,
   );
 }
 

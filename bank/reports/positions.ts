@@ -140,7 +140,7 @@ function cursorOf(token: string, units: number): Cursor {
     ? token.split('_').map(BigInt)
     : [];
   if (from === undefined || unit! >= units)
-    refuse('page-token', 'is not one that the page before gave');
+    refuse('page-token', 'is not a token that the previous page returned');
   const sums = batchesOf(rest, 3).map(([code, listed, unrounded]): [number, [bigint, bigint]] => [
     Number(code),
     [listed!, unrounded!],

@@ -62,7 +62,7 @@ export async function closeYear(
   if (chart.get(code)?.class !== 'equity')
     throw new BankError(
       'bad_input',
-      `into: ${code} is no code of the class equity; add it to the chart with 'evenkeel bank open'`,
+      `into: ${code} is not a code of the class equity; add it to the chart with 'evenkeel bank open'`,
     );
   let isNew = false;
   return untilBooked('the end of the year', async () => {
@@ -73,7 +73,7 @@ export async function closeYear(
       if (existing.year === year && existing.code === code) return { ...closed, isNew };
       throw new BankError(
         'year_closed',
-        `year: ${year} was closed with ${existing.year} into the code ${existing.code}; a transfer can take its result elsewhere`,
+        `year: ${year} is covered by the close of ${existing.year} into the code ${existing.code}; to move its result to another code, book a transfer`,
       );
     }
     // An earlier year may have been closed after this one ended.

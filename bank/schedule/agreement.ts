@@ -69,7 +69,10 @@ export function assertAgreement(agreement: Agreement, principal: bigint): void {
   if (firstDue !== undefined && !isWithin(firstDue - start, 1, WAIT_DAYS_MAX))
     refuse('first-due', `must be after the payout on ${formatDay(start)}, and within 50 years`);
   if (agreement.dayOfMonth !== undefined && !hasDayOfMonth(agreement))
-    refuse('due-day', 'must be the date of the first due day, or a later one that its month lacks');
+    refuse(
+      'due-day',
+      'must be the day of the month on which the first instalment is due; it may be later only if that month is too short for it',
+    );
   if (!isWithin(start, 1, LAST_DAY) || dueDay(agreement, count) > LAST_DAY)
     refuse('count', `the last instalment would be due after ${formatDay(LAST_DAY)}; take fewer`);
   if (!METHODS.includes(method)) refuse('method', `must be ${METHODS.join(' or ')}`);
@@ -80,9 +83,9 @@ export function assertAgreement(agreement: Agreement, principal: bigint): void {
   if (sizedOver !== 0 && !isWithin(sizedOver, count + 1, SIZED_OVER_MAX))
     refuse('sized-over', `must be ${count + 1} to ${SIZED_OVER_MAX} periods, or be left out`);
   if (sizedOver !== 0 && balloon > 0n)
-    refuse('sized-over', 'gives the balloon already; leave one of the two out');
+    refuse('sized-over', 'already determines the balloon; give only one of the two');
   if (agreement.dayCount === 'MONTH/12' && step === 'days')
-    refuse('every', 'the day count MONTH/12 needs months; take those, or another day count');
+    refuse('every', 'the day count MONTH/12 needs months; use months, or another day count');
 }
 
 function hasDayOfMonth(timing: DueTiming): boolean {

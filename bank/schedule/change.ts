@@ -67,7 +67,7 @@ export function assertChange(change: Change): void {
     refuse('terms', 'none is given; name a rate, a count, a holiday or another change');
   if (!isWithin(day, 1, LAST_DAY - WAIT_DAYS_MAX)) refuse('from', 'is too far ahead');
   if (rate !== undefined && margin !== undefined)
-    refuse('margin', 'a fixed rate has none; leave one of the two out');
+    refuse('margin', 'not possible with a fixed rate; leave one out');
   if (!isWithin(rate ?? 0, 0, RATE_MAX)) refuse('rate', 'must be 0% to 1000%');
   if (!isWithin(margin ?? 0, -RATE_MAX, RATE_MAX)) refuse('margin', 'must be -1000% to 1000%');
   if (!isWithin(count ?? 1, 1, INSTALMENTS_MAX))
@@ -75,9 +75,9 @@ export function assertChange(change: Change): void {
   if (!isWithin(holiday ?? 1, 1, HOLIDAY_MAX))
     refuse('holiday', `must be 1 to ${HOLIDAY_MAX} instalments`);
   if (holiday !== undefined && nextDue !== undefined)
-    refuse('next-due', 'a holiday gives that day already; leave one of the two out');
+    refuse('next-due', 'a holiday already determines the next due day; give only one of the two');
   if (change.withoutInterest && holiday === undefined)
-    refuse('without-interest', 'is for a holiday; give one, or pause the interest until a day');
+    refuse('without-interest', 'needs a holiday; give one, or pause the interest until a day');
   if (nextDue !== undefined && !isWithin(nextDue - day, 1, WAIT_DAYS_MAX))
     refuse('next-due', `must be after ${formatDay(day)}, and within 50 years`);
   if (pauseUntil !== undefined && !isWithin(pauseUntil - day, 0, WAIT_DAYS_MAX))

@@ -174,7 +174,7 @@ async function accountsOf(
   if (account.flags & AccountFlag.spread)
     throw new BankError(
       'bad_input',
-      "account_id: a spread account is no customer's; 'evenkeel statement' lists its transfers",
+      "account_id: a spread account does not belong to a customer; 'evenkeel statement' lists its transfers",
     );
   return [account, found.find((one) => one.id !== id)];
 }
@@ -191,6 +191,6 @@ function periodOf(
   if (from <= to) return [from, to];
   throw new BankError(
     'bad_input',
-    `from_day: the period has none of the business days ${formatDay(firstDay)} to ${formatDay(present)}`,
+    `from_day: the period is outside the business days ${formatDay(firstDay)} to ${formatDay(present)}`,
   );
 }

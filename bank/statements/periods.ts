@@ -131,7 +131,7 @@ function isSpread({ flags }: Account): boolean {
 async function institutionWith(client: EvenkeelClient, account: Account): Promise<Institution> {
   const ledger = (await client.ledgers()).find(({ number }) => number === account.ledger);
   if (ledger !== undefined) return Institution.load(client, ledger);
-  throw new BankError('institution_unknown', `--day: ledger ${account.ledger} is no institution`);
+  throw new BankError('institution_unknown', `--day: ledger ${account.ledger} is not a bank`);
 }
 
 /**

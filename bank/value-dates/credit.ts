@@ -94,7 +94,7 @@ export async function creditAsOf(
   if (!(payer.flags & AccountFlag.spread) || isReservedId(from))
     refuse(
       'from',
-      'must be a spread account, such as cash; pay from another by a transfer, and correct that',
+      'must be a spread account, such as cash; to pay from another account, book an ordinary transfer, and then correct its value day',
     );
   const credit = {
     ...{ id, debitAccountId: from, creditAccountId: accountId, amount, ledger: ledger.number },
@@ -128,7 +128,8 @@ async function correctTransfer(
       'order_unknown',
       `transfer: ${ledger.currency} has no ${name}; check the id`,
     );
-  if (!isPayment(transfer)) refuse('transfer', `${name} pays no money; name the one that posts it`);
+  if (!isPayment(transfer))
+    refuse('transfer', `${name} moves no money; if it is pending, name the transfer that posts it`);
   const noted = transfer.note?.valueDay;
   const day =
     order.valueDay ??

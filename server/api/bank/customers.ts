@@ -206,9 +206,9 @@ export const CUSTOMER_CALLS = {
 
   async getStatement(request, context) {
     if ((request.accountId === '') === (request.name === ''))
-      throw invalid('account_id: give either this or a name');
+      throw invalid('account_id: give either account_id or a name');
     if (!/^\d{0,19}$/.test(request.pageToken) || BigInt(request.pageToken) >= 2n ** 63n - 1n)
-      throw invalid('page_token: not one that this call has given; pass next_page_token unchanged');
+      throw invalid('page_token: not returned by this call; pass next_page_token unchanged');
     const params = {
       from: dayIn('from_day', request.fromDay),
       to: dayIn('to_day', request.toDay),
@@ -258,7 +258,7 @@ async function accountNamed(
   if (found!.length > 0) return found![0]!.accountId;
   throw new BankError(
     'account_unknown',
-    `name: no account of ledger ${ledger} has it; check the name`,
+    `name: no account of ledger ${ledger} has this name; check the name`,
   );
 }
 

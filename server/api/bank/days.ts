@@ -64,7 +64,7 @@ export const DAY_CALLS = {
   async openInstitution({ ledger, file, backdate }, { institutions }) {
     const charter = charterIn(file);
     if (charter.ledger.number !== ledger)
-      throw invalid(`ledger: the file has ${charter.ledger.number}; give the same`);
+      throw invalid(`ledger: the file has ${charter.ledger.number}; give the same ledger`);
     const opening = openInstitution(institutions.client, charter, { backdates: backdate });
     const { institution, addedTerms, chartedCodes, ...opened } = await opening.catch(reworded);
     const repriced = backdate ? await repriceLoans(institution) : null;
@@ -322,7 +322,7 @@ export function dayIn(field: string, text: string): Day | undefined {
 export function tokenIn(token: string): number | undefined {
   if (token === '') return undefined;
   if (/^\d{1,10}$/.test(token)) return Number(token);
-  throw invalid('page_token: not one that this call has given; pass next_page_token unchanged');
+  throw invalid('page_token: not returned by this call; pass next_page_token unchanged');
 }
 
 async function progressOf(institution: Institution): Promise<{ unworked: Day; open: Day }> {

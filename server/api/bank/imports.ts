@@ -62,7 +62,7 @@ export const IMPORT_CALLS = {
     );
     if (other >= 0)
       throw invalid(
-        `loans[${other}]: must have the call's ledger, and against and dry_run as the first loan has them`,
+        `loans[${other}]: must have the call's ledger, and the same values of against and dry_run as the first loan`,
       );
     return withStatus(await importAll(loans, context, (i) => `loans[${i}].`, key || undefined));
   },

@@ -35,7 +35,7 @@ export class Institutions {
     if (ledger !== undefined) return this.#touch(await Institution.load(this.client, ledger));
     throw new BankError(
       'institution_unknown',
-      `ledger: there is no ledger ${number}; ListInstitutions gives those of the institutions`,
+      `ledger: there is no ledger ${number}; ListInstitutions returns the institutions' ledgers`,
     );
   }
 

@@ -103,7 +103,7 @@ async function openLine(request: OpenLoanRequest, context: BankContext) {
   const { product, margin, dueDay, loan: number } = request;
   if (dueDay > 31) throw invalid('due_day: must be 1 to 31');
   if (request.rate !== '')
-    throw invalid('rate: only an instalment loan has a fixed one; give a schedule, or a margin');
+    throw invalid('rate: only an instalment loan has a fixed rate; give a schedule, or a margin');
   const params = {
     party: borrowerIn(request),
     number,
@@ -117,8 +117,8 @@ async function openLine(request: OpenLoanRequest, context: BankContext) {
 
 async function openWithSchedule(request: OpenLoanRequest, context: BankContext) {
   const { product, margin, rate, loan: number } = request;
-  if (request.limit !== '') throw invalid('limit: a schedule has its principal; leave it out');
-  if (request.dueDay !== 0) throw invalid('due_day: a schedule has its start_day; leave it out');
+  if (request.limit !== '') throw invalid('limit: not possible with a schedule; leave it out');
+  if (request.dueDay !== 0) throw invalid('due_day: a schedule uses start_day; leave it out');
   const params = {
     party: borrowerIn(request),
     number,

@@ -41,7 +41,7 @@ export const SERVICING_CALLS = {
     const { lowersInstalment = false, ...others } = terms;
     if (amount !== undefined && Object.keys(others).length > 0)
       throw invalid(
-        'amount: a repayment takes no terms but lower_instalment; preview one after the other',
+        'amount: a repayment takes no terms except lower_instalment; preview the repayment and the new terms separately',
       );
     const loan = await loanIn(request, context);
     const preview =
@@ -80,7 +80,7 @@ export const SERVICING_CALLS = {
 } satisfies Partial<BankHandlers>;
 
 function reliefIn(request: WaiveRequest | RefundFeeRequest, context: BankContext): FeeRefund {
-  if (request.all && request.amount !== '') throw invalid('amount: give either this or all');
+  if (request.all && request.amount !== '') throw invalid('amount: give either an amount or all');
   return {
     id: numberIn('id', request.id),
     amount: optionalNumberIn('amount', request.amount),
