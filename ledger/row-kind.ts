@@ -123,8 +123,11 @@ export function isBalancing(records: Uint32Array, at = 0): boolean {
 
 /**
  * Whether the stored row at `at` books a new cross-unit transfer (not a post or void) that this
- * unit prepared, as opposed to one that another unit sent here. Always false for rows with
- * RowKindFlag.chained, wherever they started, so callers must handle those separately.
+ * unit prepared, as opposed to one that another unit sent here.
+ *
+ * Always false for `chained` rows, whose amount was not held as pending while they waited for
+ * another unit. These are all transfers of linked chains that span units, and most single
+ * cross-unit transfers in the unit where they started. Callers must handle them separately.
  */
 export function startedHere(rows: Uint32Array, at = 0): boolean {
   const kind = startsAtCredit(rows, at) ? RowKind.creditSide : RowKind.debitSide;

@@ -75,7 +75,8 @@ export class RunWriter {
 
   /**
    * Returns a function that appends sorted entries to a new run, which becomes the index's oldest.
-   * They must be older than all stored entries with the same value.
+   * An entry's key is an indexed value, such as a transfer id or user data, and a booking time.
+   * Each appended entry must have an earlier time than all stored entries with its indexed value.
    */
   beginOldest(index: LsmIndex): (sorted: Uint32Array) => void {
     const run = this.#newRun(WORD_MAX, 0, []);

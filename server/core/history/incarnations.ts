@@ -58,8 +58,12 @@ export interface Sighting {
 }
 
 /**
- * Whether a server's incarnations branch off before the state in which a peer has seen it. Unlike
- * `isRolledBack`, it needs a shared incarnation, and so also holds for a list that is out of date.
+ * Whether a server has lost log entries that a peer saw it have (the sighting), as after its data
+ * folder was restored or cloned. True if the first process run (incarnation) after the last run in
+ * both lists began with a log shorter than the sighted `logEnd`.
+ *
+ * False if the lists share no run, no later run is known, or an operator readmitted a later run.
+ * So unlike `isRolledBack`, it raises no false alarm if the server's history is out of date.
  */
 export function branchesOff(
   { incarnations }: ServerHistory,
