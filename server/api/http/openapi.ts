@@ -25,10 +25,10 @@ Ids, amounts, timestamps and other numbers of 64 or 128 bits are strings of digi
 currency's minor unit: 12.50 EUR is "1250". A request may also have an id in hex after 0x, as commands
 print large ones, and its fields in snake_case.
 
-A ledger's refusal is status 200 with a \`status\` in the result. After 429, 503 or a broken connection
+If the ledger refuses an operation, the response is HTTP 200 with a \`status\` in the result. After 429, 503 or a broken connection
 the outcome is unknown: send the same request, with the same ids, to any server.
 
-A cluster with TLS knows a caller by a client certificate or a bearer token. The descriptions below come
+A cluster with TLS identifies a caller by a client certificate or a bearer token. The descriptions below come
 from the .proto files, and name fields and errors as gRPC does.`;
 
 const FORMS: Readonly<Record<JsonForm, Schema>> = {
@@ -66,7 +66,7 @@ const EXAMPLES: Readonly<Record<string, string | number>> = {
 const ERRORS: Readonly<Record<number, string>> = {
   400: 'INVALID_ARGUMENT: the message names the field and what to do. Nothing was done.',
   401: 'UNAUTHENTICATED: the certificate or token is missing or not valid.',
-  403: 'PERMISSION_DENIED: the caller lacks a role, or the request has the header Origin.',
+  403: 'PERMISSION_DENIED: the caller is missing a role, or the request has the header Origin.',
   404: 'NOT_FOUND: what the request names does not exist.',
   408: 'The body did not arrive within 30 seconds. Nothing was done.',
   409: 'FAILED_PRECONDITION or ALREADY_EXISTS: the state of the cluster does not allow the call.',
@@ -83,7 +83,7 @@ const ERROR: Schema = {
   required: ['code', 'message', 'nothingDone'],
   properties: {
     code: { type: 'string', description: 'A stable code, such as `invalid_request`.' },
-    message: { type: 'string', description: 'The cause and what to do, for people.' },
+    message: { type: 'string', description: 'The cause and what to do, as human-readable text.' },
     nothingDone: { type: 'boolean', description: 'True if this attempt certainly had no effect.' },
     horizon: { type: 'string', description: 'With `archived`: the timestamp of the horizon.' },
   },
@@ -92,7 +92,8 @@ const ERROR: Schema = {
 const CLUSTER_HEADER: Schema = {
   name: 'evenkeel-cluster',
   in: 'header',
-  description: "The cluster's id, so that no other cluster takes the call, or `any` to ask for it.",
+  description:
+    "The cluster's id, so that no other cluster accepts the call. Send `any` to find out the id.",
   schema: { type: 'string', example: 'any' },
 };
 
@@ -175,7 +176,7 @@ class Components {
     if (!isInput && statusOf(message) !== undefined) {
       properties.ok = {
         type: 'boolean',
-        description: 'True if it is done, now or by an earlier try.',
+        description: 'True if the operation succeeded, in this attempt or an earlier one.',
       };
       required.push('ok');
     }

@@ -130,7 +130,7 @@ export const METRICS = {
   },
   evenkeel_unit_checked_timestamp_seconds: {
     type: 'gauge',
-    help: "When the background check last ended for both this replica's books and its audit files, or 0.",
+    help: "Time at which the background check last finished both this replica's books and its audit files, or 0 if it never has.",
     label: 'unit',
     samples: ({ checks }) =>
       checks.map(({ unit, checkedMs }) => [Math.floor(checkedMs / 1_000), unit]),
@@ -148,7 +148,7 @@ export const METRICS = {
   },
   evenkeel_unit_id_filter_bytes: {
     type: 'gauge',
-    help: "Memory of this replica's Bloom filter of transfer ids, which saves those look-ups. 0 while ids ascend.",
+    help: "Memory of this replica's Bloom filter of transfer ids, which avoids look-ups in the books. 0 while ids arrive in ascending order.",
     label: 'unit',
     samples: ({ idFilters }) => idFilters.map(({ unit, filterBytes }) => [filterBytes, unit]),
   },
@@ -205,7 +205,7 @@ export const METRICS = {
   },
   evenkeel_reused_ids_total: {
     type: 'counter',
-    help: 'Times that a look-up has met different transfers with one id, in different units.',
+    help: 'Times that a look-up has found different transfers with the same id, in different units.',
     samples: ({ reusedIds }) => [[reusedIds]],
   },
   evenkeel_gateway_requests: {
@@ -225,7 +225,7 @@ export const METRICS = {
   },
   evenkeel_erasures_pending: {
     type: 'gauge',
-    help: "Units whose erased notes may still be in this server's files. It covers the erasures that the server has applied.",
+    help: "Units whose erased notes may still be in this server's files. Only erasures that the server has already applied count.",
     samples: ({ erasuresPending }) => [[erasuresPending]],
   },
   evenkeel_days_overdue: {
@@ -257,13 +257,13 @@ export const METRICS = {
   },
   evenkeel_last_backup_timestamp_seconds: {
     type: 'gauge',
-    help: 'Time of the newest backup that this server knows of, or 0. Only the server that the backup job called has it exactly; others lag by up to an hour. Only with an audit log, which backups need.',
+    help: 'Time of the newest backup that this server knows of, or 0. It is exact on the server that the backup job called, and lags by up to an hour on other servers. Reported only with an audit log, which backups need.',
     samples: ({ topology: { archive } }) =>
       archive?.hasAuditLog ? [[Number(archive.lastBackupMs) / 1_000]] : [],
   },
   evenkeel_horizon_timestamp_seconds: {
     type: 'gauge',
-    help: 'Rows up to this time are archived. It is 0 if none are.',
+    help: 'The archive horizon: transfers up to this time are archived. 0 if nothing is archived.',
     samples: ({ topology }) => [[Number(topology.archive?.timeMs ?? 0) / 1_000]],
   },
   evenkeel_archive_deleting_units: {
@@ -298,7 +298,7 @@ export const METRICS = {
   },
   evenkeel_access_log_used_ratio: {
     type: 'gauge',
-    help: "Used share of the access log's space for calls, or of one caller's part of it if that is fuller. At 1, further such calls are refused.",
+    help: "The higher of two ratios: how full the access log's space for calls is, and how full the fullest caller's quota is. At 1, calls that would be logged there are refused.",
     samples: ({ accessLog }) => [[accessLog.usedRatio]],
   },
   evenkeel_security_setting_digest: {
@@ -346,12 +346,12 @@ export const METRICS = {
   },
   evenkeel_arbiter_silent: {
     type: 'gauge',
-    help: "1 while this server cannot read or write the arbiter's bucket, or misses its newest record there. Reported only with an arbiter.",
+    help: "1 while this server cannot read or write the arbiter's bucket, or the newest record is missing from the bucket. Reported only with an arbiter.",
     samples: ({ topology: { arbiter } }) => (arbiter ? [[Number(arbiter.problem !== '')]] : []),
   },
   evenkeel_arbiter_both: {
     type: 'gauge',
-    help: '1 if the newest record that this server has read says that the far server has every commit. Reported only with an arbiter.',
+    help: '1 if the newest record that this server has read from the arbiter says that the server in the second city has every commit. Reported only with an arbiter.',
     samples: ({ topology: { arbiter } }) => (arbiter ? [[Number(arbiter.state === 'both')]] : []),
   },
   evenkeel_ailing: {
@@ -377,7 +377,7 @@ export const METRICS = {
   },
   evenkeel_far_servers: {
     type: 'gauge',
-    help: 'Servers that hold all units in a city that leads none, whether they are running or not.',
+    help: 'Full replicas (servers that hold all units) in a city that leads no unit, whether they are running or not.',
     samples: ({ topology: { promotion } }) => (promotion ? [[promotion.farServerIds.length]] : []),
   },
   evenkeel_promotable: {
@@ -388,7 +388,7 @@ export const METRICS = {
   },
   evenkeel_promotion_loss_seconds: {
     type: 'gauge',
-    help: 'The span of acknowledged writes that promoting this server now would lose. Reported by promotable servers, once they know it.',
+    help: 'Seconds of acknowledged writes that would be lost if this server were promoted now. Reported by promotable servers, once they know the value.',
     samples: ({ topology: { promotion } }) =>
       promotion && promotion.lossMs >= 0n ? [[Number(promotion.lossMs) / 1_000]] : [],
   },
@@ -428,7 +428,7 @@ export const METRICS = {
   },
   evenkeel_time_until_full_seconds: {
     type: 'gauge',
-    help: 'Time until the disk is full, it has no space left for a repair, or the memory takes no more accounts, at the measured growth. Absent while no growth is known.',
+    help: 'Time until a resource runs out at the measured growth: disk (the disk is full), repair (too little free space for a repair) or memory (no more accounts fit). Absent while no growth is known.',
     label: 'resource',
     samples: ({ topology: { forecast } }) =>
       (['disk', 'memory', 'repair'] as const).flatMap((resource) => {
@@ -458,7 +458,7 @@ interface Distribution extends Pick<Metric, 'help' | 'label'> {
 
 export const HISTOGRAMS = {
   evenkeel_request_duration_seconds: {
-    help: 'Time from the arrival of a request to its end, with any error. On a stream, each message or transfer of a bundle counts as a request.',
+    help: 'Time from the arrival of a request to its end, including requests that fail. On a stream, each message or transfer of a bundle counts as a request.',
     label: 'method',
     series: ({ requests }) => requests,
   },

@@ -145,7 +145,8 @@ const consensusSchema = z.strictObject({
         unit: 'ms',
       }),
       max: ms().default(400).meta({
-        description: 'The longest such timeout. Each timeout is drawn at random between the two.',
+        description:
+          'The longest election timeout in such a city. Each timeout is drawn at random between `min` and `max`.',
         unit: 'ms',
       }),
     })
@@ -171,17 +172,17 @@ const limitsSchema = z.strictObject({
   }),
   logCacheBytes: bytes(4 * MIB, 4_096 * MIB, 64 * MIB).meta({
     description:
-      'Memory for recent log entries, which lagging peers then get without a disk read. A server with under 3 GiB uses only a share of it.',
+      'Memory for caching recent log entries, so that lagging peers get them without a disk read. A server with less than 3 GiB of memory uses only a share of this amount.',
     unit: 'bytes',
   }),
   logKeepBytes: bytes(MIB, 1_048_576 * MIB, 1_024 * MIB).meta({
     description:
-      'How much log, for all units together, is kept for servers that are away. A server that falls further behind fetches a snapshot of the books.',
+      'How much log, for all units together, is kept for servers that are down or unreachable. A server that falls further behind fetches a snapshot of the books.',
     unit: 'bytes',
   }),
   snapshotBytesPerSecond: bytes(MIB, 1_048_576 * MIB, SNAPSHOT_BYTES_PER_SECOND).meta({
     description:
-      'The server sends no more than this of snapshots in a second, for all units together, and receives no more.',
+      'The maximum rate at which the server sends snapshots, for all units together. The same limit applies to receiving them.',
     unit: 'bytes',
   }),
   booksCheckMs: z
@@ -192,26 +193,26 @@ const limitsSchema = z.strictObject({
     .default(7 * 86_400_000)
     .meta({
       description:
-        'The server reads all its books and audit files within this time, in the background, and fetches those that are corrupt again. With 0 it checks none, not even the indexes that a snapshot has brought.',
+        'The period of the background check, which reads all books and audit files of the server and fetches corrupt files again. 0 turns the check off, even for indexes that arrived in a snapshot.',
       unit: 'ms',
     }),
   clockJumpSeconds: z.int().min(0).max(86_400).default(60).meta({
     description:
-      "A running server [ignores](../operate/troubleshoot.md#a-clock-has-jumped) its machine's clock if that jumps ahead by more than this. With 0, as under `up`, it follows every jump.",
+      "A running server [ignores](../operate/troubleshoot.md#a-clock-has-jumped) its machine's clock if the clock jumps ahead by more than this many seconds. With 0, which `evenkeel up` sets, the server follows every jump.",
   }),
   slowRequestMs: z.int().min(0).max(3_600_000).default(1_000).meta({
     description:
-      'A request that takes this long is [logged](../operate/monitor.md#a-slow-payment) with its trace. With 0 none is.',
+      'A request that takes at least this long is [logged](../operate/monitor.md#a-slow-payment) with its trace. 0 turns this logging off.',
     unit: 'ms',
   }),
   diskReserveBytes: bytes(0, 1_048_576 * MIB, 512 * MIB).meta({
     description:
-      "With less free space on the log's disk, the server stops leading. With less than half of it, the server also stops accepting log entries, but still votes.",
+      "The free space to keep on the log's disk. Below this reserve, the server stops leading. Below half of the reserve, the server also stops accepting log entries, but still votes.",
     unit: 'bytes',
   }),
   memoryBytes: bytes(0, 64 * 1_048_576 * MIB, 0).meta({
     description:
-      "The memory that the server reckons with when it decides whether new accounts fit. 0 means the limit of its cgroup, or else the machine's memory. Set it if the server shares its machine.",
+      "The amount of memory that the server assumes it has when it decides whether new accounts fit. 0 means the limit of its cgroup, or else the machine's memory. Set it if the server shares its machine.",
     unit: 'bytes',
   }),
   peerQueueBytes: bytes(4 * MIB, 1_024 * MIB, 32 * MIB).meta({
@@ -301,7 +302,7 @@ const otherIssuerSchema = z.strictObject({
 const accessSchema = z.strictObject({
   administrators: z.array(z.string()).max(64).default([]).meta({
     description:
-      'Names that are always administrators on this server, such as `cert:alice`. A cluster that is created with any has [access control](../operate/security.md) on from the start.',
+      'Names that are always administrators on this server, such as `cert:alice`. If the list is not empty when the cluster is created, the cluster has [access control](../operate/security.md) on from the start.',
   }),
   ...issuerFields,
   otherIssuers: z.array(otherIssuerSchema).max(8).exactOptional().meta({
@@ -332,11 +333,11 @@ const auditSchema = z.strictObject({
 const archiveSchema = z.strictObject({
   logArchivers: z.array(z.string()).max(64).default(['cert:backup']).meta({
     description:
-      'Auditors that may [move old files of the access log](../operate/security.md#archiving) from this server into a backup. Until rights are in force every caller may, unless this is empty.',
+      'Auditors that may [move old files of the access log](../operate/security.md#archiving) from this server into a backup. Until rights are in force, every caller may do so, unless this list is empty.',
   }),
   minimumDays: z.number().min(0).max(36_500).default(HORIZON_DAYS_MIN).meta({
     description:
-      'This server refuses a [horizon](../operate/archive.md) that lies fewer days back. Lower it only for tests and demos.',
+      'The minimum age of a [horizon](../operate/archive.md). This server refuses a more recent horizon. Lower it only for tests and demos.',
     unit: 'days',
   }),
 });
@@ -415,7 +416,7 @@ export const configSchema = z.strictObject({
   }),
   servers: z.array(serverSchema).min(1).meta({
     description:
-      'The servers that the cluster was created with. With `join`, the running servers and this one.',
+      'The servers that the cluster was created with. With `join`, list the running servers and this server.',
   }),
   join: z.boolean().default(false).meta({
     description:
@@ -423,11 +424,11 @@ export const configSchema = z.strictObject({
   }),
   units: z.int().min(1).max(256).default(4).meta({
     description:
-      'The number of units (shards). It is fixed when the cluster is created, and must be the same on all servers. `init` always sets it, with `spareUnits` for its default layout.',
+      'The number of units (shards). It is fixed when the cluster is created, and must be the same on all servers. `evenkeel init` always sets it, and for the default layout also sets `spareUnits`.',
   }),
   spareUnits: z.int().min(0).max(255).default(0).meta({
     description:
-      'How many of the units, the last ones, stay nearly empty until programs choose them for new customers. It must be below `units`, is fixed when the cluster is created, and must be the same on all servers.',
+      'The number of spare units. These are the last units, and stay nearly empty until programs choose them for new customers. It must be below `units`, is fixed when the cluster is created, and must be the same on all servers.',
   }),
   ledgers: z
     .array(ledgerSchema)
