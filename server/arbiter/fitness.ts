@@ -11,7 +11,7 @@ const RACERS = 2;
 export const PROBE_ID = /^[0-9a-f-]{36}$/;
 
 export const UNCONDITIONAL =
-  'it lets two writers create one name, so both cities could go on; use a store that honours If-None-Match on PutObject';
+  'it lets two writers create the same object, so both cities could continue alone; use a store that honours If-None-Match on PutObject';
 
 /** One server's result of testing a bucket's conditional writes. */
 export interface BucketProbe {
@@ -91,6 +91,6 @@ export async function assertFit(
     if (wins.filter(Boolean).length > 1)
       throw unfit(`either the servers have different endpoints, or ${UNCONDITIONAL}`);
     if (!wins.includes(1))
-      throw unfit('it has confirmed none of the creates of one name; ask again');
+      throw unfit('it confirmed none of the attempts to create a test object; try again');
   }
 }

@@ -124,6 +124,6 @@ it('gives whole lines in pages, and refuses tokens that lead nowhere', async () 
   expect((await stored(folder, 'calls')).map(({ line }) => line)).toEqual(numbers);
   const { nextPageToken } = await log.page('calls', '');
   rmSync(firstFile(folder));
-  await expect(log.page('calls', nextPageToken)).rejects.toThrow('begin again');
+  await expect(log.page('calls', nextPageToken)).rejects.toThrow('start reading again');
   await expect(log.page('calls', '../1:0')).rejects.toMatchObject({ code: 'invalid_request' });
 });

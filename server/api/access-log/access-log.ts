@@ -211,7 +211,7 @@ export class AccessLog {
     if (!this.#reads.canTake(reader))
       throw new EvenkeelError(
         'overloaded',
-        'overloaded: too many callers are reading the access log; ask again',
+        'overloaded: too many callers are reading the access log; try again',
       );
     const read = {};
     this.#reads.take(reader, read);
@@ -334,6 +334,6 @@ function entryOf({ who, from, call, detail, outcome }: AccessRecord): RecordEntr
 
 function failed(what: 'read' | 'written', cause: unknown): EvenkeelError {
   const why = (cause as Error).message;
-  const text = `access_log_failed: this server's access log can't be ${what} (${why}); fix that, or ask another server`;
+  const text = `access_log_failed: this server's access log can't be ${what} (${why}); fix the cause, or use another server`;
   return new EvenkeelError('access_log_failed', text, { cause, nothingDone: true });
 }

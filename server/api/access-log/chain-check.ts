@@ -106,8 +106,8 @@ export class ChainCheck {
     else if (line <= before)
       this.#found('lines_out_of_order', line, `line ${line} comes after line ${before}`);
     else if (previous !== this.#head.hash && !this.#wasCorrupt) {
-      const text = `line ${line} holds another hash than that of the line before it`;
-      this.#found('line_changed', Math.max(before, 1), `${text}: one of them was changed`);
+      const text = `line ${line} has a hash that does not match the line before it`;
+      this.#found('line_changed', Math.max(before, 1), `${text}: one of the two lines was changed`);
     }
   }
 
@@ -121,8 +121,8 @@ export class ChainCheck {
       this.#unnotedSince = null;
     } else if (!this.#differs) {
       const first = Math.min(this.#notedLine + 1, line);
-      const text = `server ${other.by} noted another line ${line} at ${other.time}`;
-      this.#found('chain_rewritten', first, `${text}: a change lies in ${linesText(first, line)}`);
+      const text = `server ${other.by} noted a different hash for line ${line} at ${other.time}`;
+      this.#found('chain_rewritten', first, `${text}: the change is in ${linesText(first, line)}`);
     }
     this.#differs = other !== undefined;
   }

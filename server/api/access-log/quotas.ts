@@ -27,12 +27,12 @@ export class LogQuotas {
   refusalOf(name: string, isStaff: boolean): string | null {
     if (this.#usedBytes >= this.#capacityBytes) return 'it is full';
     const used = this.#byName.get(name) ?? 0;
-    if (used >= this.#quotaBytes) return `${name} has used its share of it`;
+    if (used >= this.#quotaBytes) return `${name} has used its share of the log`;
     // The end-of-day runner writes a few lines a day, and must close its days whatever others have
     // written.
     const reserve = used < QUOTA_BYTES_MIN ? STAFF_RESERVE_BYTES / 2 : STAFF_RESERVE_BYTES;
     const isReserved = !isStaff && this.#capacityBytes - this.#usedBytes <= reserve;
-    return isReserved ? 'the rest of it is reserved for administration' : null;
+    return isReserved ? 'the remaining space is reserved for administration' : null;
   }
 
   /** Counts written bytes. With `name` null they take up space, but nobody's quota. */

@@ -67,7 +67,8 @@ export async function readPage(folder: string, pageToken: string, fromMs = 0): P
   const segments = (await listSegments(folder)).filter((segment) => segment >= start.segment);
   if (pageToken !== '' && segments[0] !== start.segment) {
     // Continuing with the next segment would show the reader a gap that the log never had.
-    const text = 'access_log_failed: old lines were removed while they were read; begin again';
+    const text =
+      'access_log_failed: old lines were removed while they were being read; start reading again';
     throw new EvenkeelError('access_log_failed', text);
   }
   for (const [i, segment] of segments.entries()) {

@@ -54,7 +54,7 @@ export class LogWitness {
   async #record(other: WitnessedPeer): Promise<void> {
     const response = await other.fetchHeads();
     if (response.serverId !== other.id)
-      throw new Error(`server ${response.serverId} answers at its address`);
+      throw new Error(`its address is in use by server ${response.serverId}`);
     for (const chain of RECORD_CHAINS) {
       const reported = response[chain];
       const head = headSchema.parse({ line: Number(reported?.line), hash: reported?.hash });

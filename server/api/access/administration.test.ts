@@ -74,7 +74,7 @@ describe('a cluster that began without rights', () => {
     ['server:1', {}, 'is not a valid name'],
     ['cert:a\u202eb', {}, 'invisible characters'],
     ['cert:a', { ledgers: [978, 5] }, 'there is no ledger 5'],
-    ['cert:a', { ledgers: [0] }, 'name none for all'],
+    ['cert:a', { ledgers: [0] }, 'leave the list empty for all ledgers'],
     ['cert:a', { codes: [{ first: 1999, last: 1000 }] }, 'write 1000-1999'],
     ['cert:a', { codes: [{ first: 1, last: 65_536 }] }, 'a code is 1 to 65535'],
     ['cert:a', { transfersPerSecond: 5 }, 'only a writer'],

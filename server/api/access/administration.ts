@@ -165,7 +165,7 @@ export class AccessAdmin {
     const all = new Set([...configured, ...this.#deps.authority.grantedAdministrators]);
     all.delete(LOCAL);
     if (!fourEyes || all.size >= 2) return;
-    const text = `nobody could approve what ${[...all][0] ?? LOCAL} asks for: four eyes need two administrators other than ${LOCAL}, so grant the role first`;
+    const text = `nobody could approve the requests of ${[...all][0] ?? LOCAL}: the four-eyes rule needs two administrators other than ${LOCAL}, so grant the role administrator first`;
     throw new EvenkeelError('last_administrator', `last_administrator: ${text}`);
   }
 
@@ -186,7 +186,7 @@ export class AccessAdmin {
       (row) => row.id !== added.id && certNameOf(row).toLowerCase() === name,
     );
     if (holder === undefined) return;
-    const text = `server ${holder.id} has the certName ${name} already: give server ${added.id} its own, by --cert-name`;
+    const text = `server ${holder.id} has the certName ${name} already: give server ${added.id} a different name with --cert-name`;
     throw new EvenkeelError('member_exists', `member_exists: ${text}`);
   }
 
@@ -230,7 +230,7 @@ export class AccessAdmin {
     // made.
     await this.#deps.authority.catchUp().catch(() => {});
     if (outcome.outcome !== 'waits') return outcome;
-    const text = `request ${outcome.number} waits for up to a day for 'evenkeel access approve ${outcome.number}' by somebody else`;
+    const text = `request ${outcome.number} waits for approval: somebody else must run 'evenkeel access approve ${outcome.number}' within a day`;
     throw new EvenkeelError('approval_needed', `approval_needed: ${text}`);
   }
 }

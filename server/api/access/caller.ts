@@ -250,7 +250,7 @@ export class Caller {
 const NO_CERTIFICATE =
   'no certificate was shown: connect with one that the CA for clients has signed';
 const NO_ROLE =
-  'has no role, which a certificate without exactly one common name needs until rights are in force: grant it one, or name it in access.administrators';
+  'has no role. Until rights are in force, a certificate needs a role unless it has exactly one common name: grant it a role, or name it in access.administrators';
 const NO_NAME = 'plaintext from another machine is anonymous: connect with TLS';
 
 /**
@@ -265,4 +265,4 @@ function nameOf(conn: ConnectionInfo): string {
 }
 
 const GROUPS_OMITTED_HINT =
-  "The token lists no groups, because its holder is in too many: have the identity provider send only this application's groups";
+  "The token lists no groups, because its holder is in too many groups: have the identity provider send only this application's groups";

@@ -118,7 +118,7 @@ it.each<[string, Answer]>([
   await tokens.keys.reload();
   answer = failure;
   await tokens.keys.reload();
-  expect(tokens.keys.problem).toMatch(new RegExp(`${problem}.*keys from before stay in use`));
+  expect(tokens.keys.problem).toMatch(new RegExp(`${problem}.*previous keys stay in use`));
   expect(await nameOf(tokens, ann)).toBe('token:ann');
 });
 
@@ -134,7 +134,7 @@ it.each(['', '{'])('checks other tokens while the provider hangs after "%s"', as
   expect(await nameOf(tokens, ann)).toBe('token:ann');
   timeout.abort();
   expect(await waiting).toBeInstanceOf(UnknownKeyError);
-  expect(tokens.keys.problem).toContain('no whole answer within 5 s');
+  expect(tokens.keys.problem).toContain('no complete response within 5 s');
 });
 
 it('takes no keys from a server of another CA, and no CA file that is missing', async () => {

@@ -51,7 +51,7 @@ export function keyUrl(url: string, caFile?: string): KeySource {
       throw new Error(`the answer is HTTP ${response.statusCode}${moved}`);
     } catch (cause) {
       if (!timeout.aborted) throw cause;
-      throw new Error(`no whole answer within ${KEYS_FETCH_TIMEOUT_MS / 1_000} s`, { cause });
+      throw new Error(`no complete response within ${KEYS_FETCH_TIMEOUT_MS / 1_000} s`, { cause });
     } finally {
       request.destroy();
     }

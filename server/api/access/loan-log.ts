@@ -125,7 +125,7 @@ export function detailsOfBankCall(method: DescMethod, request: Buffer): string[]
   } catch {
     // The bank refuses the request too, and says which field of its note is malformed.
     if (method.input.field.note !== undefined) return ['{}'];
-    throw invalid(`the request is no valid ${method.input.name}`);
+    throw invalid(`the request is not a valid ${method.input.name}`);
   }
   const list = importedListOf(method)?.name ?? '';
   const { ledger, [list]: items, ...shared } = fields;

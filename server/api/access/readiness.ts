@@ -34,7 +34,7 @@ export async function replyFrom(
   });
   if (readiness.serverId === id) return readiness;
   throw notReady(
-    `server ${readiness.serverId} answers at the address of server ${id}: give each its own`,
+    `server ${readiness.serverId} answers at the address of server ${id}: give each server its own address`,
   );
 }
 

@@ -111,7 +111,7 @@ describe.each(['cert:cards', 'token:cards', 'local'])(
           ['credit', transfer(card, other, nothing)],
         ] as const) {
           await expect(book(good, bad)).rejects.toThrow(
-            `PERMISSION_DENIED permission_denied: transfers[1].${side}_account_id: ${name} may not book on this account, or there is none`,
+            `PERMISSION_DENIED permission_denied: transfers[1].${side}_account_id: ${name} may not book on this account, or the account does not exist`,
           );
         }
         expect((await bank.call(method.lookupTransfers, { ids: [good.id] })).transfers).toEqual([]);

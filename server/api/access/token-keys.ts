@@ -101,7 +101,7 @@ export class TokenKeys {
     } catch (error) {
       if (this.#closing.signal.aborted) return;
       const effect =
-        this.#text === null ? 'its tokens are refused' : 'the keys from before stay in use';
+        this.#text === null ? 'its tokens are refused' : 'the previous keys stay in use';
       const problem = `${this.#problemOf(error)}; ${effect}`;
       if (problem !== this.#problem) this.#log('warn', problem);
       this.#problem = problem;

@@ -99,7 +99,7 @@ export class JwtVerifier {
     if (token.boundTo === null || token.boundTo === thumbprint) return token;
     throw refusal(
       'unauthenticated',
-      'the token is bound to a certificate that this connection has not shown: connect with that one, or get a token for this one',
+      'the token is bound to a certificate that this connection has not shown: connect with that certificate, or get a token for the certificate in use',
     );
   }
 
@@ -172,7 +172,7 @@ export class JwtVerifier {
     const { tokenNameClaim: claim = 'sub' } = this.#settings;
     const what = claim === 'sub' ? 'subject (sub)' : `claim ${claim}`;
     const value = claims[claim];
-    if (typeof value !== 'string') throw bad(`has no ${what} that is a text`);
+    if (typeof value !== 'string') throw bad(`has no ${what} that is a string`);
     const { email_verified: isVerified = true } = claims;
     if (claim === 'email' && isVerified !== true && isVerified !== 'true') {
       throw bad('has an email address that is not verified');
@@ -210,7 +210,7 @@ export class JwtVerifier {
     const { audience, issuer } = this.#options;
     const texts: Readonly<Record<string, string>> = {
       aud: `is not for the audience ${String(audience)}`,
-      iss: `is not of the issuer ${String(issuer)}`,
+      iss: `is not from the issuer ${String(issuer)}`,
       exp: 'has no expiry (exp)',
       nbf: "is not valid yet by this server's clock",
     };
@@ -235,7 +235,7 @@ function bindingOf({ cnf }: JWTPayload): string | null {
   if (cnf === undefined) return null;
   const { 'x5t#S256': thumbprint, ...others } = (cnf ?? {}) as Record<string, unknown>;
   if (typeof thumbprint === 'string' && Object.keys(others).length === 0) return thumbprint;
-  throw bad('is bound (cnf) to something else than a certificate (x5t#S256), such as a DPoP key');
+  throw bad('is bound (cnf) to something other than a certificate (x5t#S256), such as a DPoP key');
 }
 
 /**

@@ -42,7 +42,7 @@ export class ConsoleApi {
   async answer(name: string, request: IncomingMessage, conn: ConnectionInfo): Promise<HttpReply> {
     const call = this.#calls.get(name);
     if (call === undefined) {
-      return httpError(404, 'unimplemented', 'the console only reads, and has no such call');
+      return httpError(404, 'unimplemented', 'the console is read-only, and has no such call');
     }
     const { authorization, 'content-type': type, 'content-length': length } = request.headers;
     if (request.method !== 'POST') return httpError(405, INVALID, 'POST only', { allow: 'POST' });
@@ -53,7 +53,7 @@ export class ConsoleApi {
     const { socket } = request;
     const chunks = await request.toArray().catch(() => null);
     if (chunks === null || socket.destroyed)
-      return httpError(400, INVALID, 'the request broke off');
+      return httpError(400, INVALID, 'the request was interrupted');
 
     // A proxy sends the polls of all its viewers over any of its connections.
     const from = authorization === undefined ? conn.address : socket.remoteAddress;

@@ -119,7 +119,7 @@ function withoutNewEpoch(handler: Handler, report: OnDefect): Handler {
   return (call, reply) => {
     try {
       if (decodeRequest(Cluster.method.getTrialBalance.input, call.request).epoch === 0) {
-        throw invalid("epoch: the console takes no new one; run 'evenkeel trial-balance'");
+        throw invalid("epoch: the console starts no new epoch; run 'evenkeel trial-balance'");
       }
     } catch (error) {
       reply(toReportedStatus(error, report));

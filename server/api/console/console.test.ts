@@ -152,7 +152,7 @@ it('has no call that changes anything, and takes no new epoch', async () => {
     if (!(await call(name, own)).text.startsWith('404 {"code":"unimplemented"')) served.push(name);
   expect(served.filter((name) => !/\/(Lookup|Get|Query|List|Resolve)/.test(name))).toEqual([]);
   expect(served).toHaveLength(19);
-  expect((await call('Cluster/GetTrialBalance', own)).text).toMatch(/^400 .*takes no new one/);
+  expect((await call('Cluster/GetTrialBalance', own)).text).toMatch(/^400 .*starts no new epoch/);
   const taken = await (await cluster.as('cert:all')).call(Cluster.method.getTrialBalance, {});
   expect(taken.epoch).toBe(1);
 });

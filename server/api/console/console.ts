@@ -153,7 +153,7 @@ class Site {
       return httpError(
         403,
         'foreign_origin',
-        'only the consoles of this cluster may call this one',
+        'only the consoles of this cluster may call this console',
       );
     }
     const isPreflight = request.method === 'OPTIONS';

@@ -127,7 +127,7 @@ export function tooLarge(bytesMax: number): EvenkeelError {
 }
 
 function tooMany(): EvenkeelError {
-  const text = 'overloaded: this server holds too many large requests; send this one again';
+  const text = 'overloaded: this server holds too many large requests; send this request again';
   return refused('overloaded', text);
 }
 

@@ -156,7 +156,8 @@ class JsonApi {
       headers.allow = allowed.join(', ');
       throw refused('wrong_method', `this path takes ${allowed.join(' and ')} only`);
     }
-    if (this.#isDraining) throw refused('unavailable', 'this server is stopping; ask another one');
+    if (this.#isDraining)
+      throw refused('unavailable', 'this server is stopping; ask another server');
     const verdict = checkCluster(lineage, request.headers[ClusterHeader.cluster]);
     if (verdict instanceof EvenkeelError) throw verdict;
     Object.assign(headers, verdict);

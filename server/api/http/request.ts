@@ -102,7 +102,7 @@ class RequestTranslator {
       this.#path.push(/^[\w-]{1,64}$/.test(name) ? name : '?');
       if (field === undefined) {
         if (name === 'id' && isOfBank(schema))
-          this.#fail('this call needs none, and is safe to repeat as it is; leave it out');
+          this.#fail('this call needs no id, and is safe to repeat without one; leave it out');
         const known = formFields(schema).map(({ jsonName }) => jsonName);
         this.#fail(`unknown field; ${schema.name} has ${known.join(', ') || 'no fields'}`);
       }
@@ -124,7 +124,7 @@ class RequestTranslator {
     ) {
       this.#path.push('amount');
       this.#fail(
-        'not given; send minor units such as "1250", or "0" for nothing, or in a post 2^128-1 for all that is reserved',
+        'not given; send minor units such as "1250", or "0" for nothing, or, in a post, 2^128-1 for all that is reserved',
       );
     }
     const missing = required(schema).find((field) => !given.has(field));

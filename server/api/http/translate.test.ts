@@ -57,7 +57,7 @@ describe('a request', () => {
     expect(() => read(DrawRequestSchema, '{"amount": 12.5}')).toThrow('amount: a JSON number');
     expect(() => read(DrawRequestSchema, '{"ledger": 1}')).toThrow('borrower: missing');
     expect(() => read(CloseDayRequestSchema, '{"ledger": 1}')).toThrow('day: missing');
-    expect(() => read(OpenLoanRequestSchema, '{"id": "1"}')).toThrow('id: this call needs none');
+    expect(() => read(OpenLoanRequestSchema, '{"id": "1"}')).toThrow('id: this call needs no id');
   });
 
   it('keeps a post of "0" apart from a post without an amount', () => {

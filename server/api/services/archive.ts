@@ -70,6 +70,7 @@ export function checkHorizon(
 
 function parse(json: string): ClusterHorizon {
   const horizon = parseOrNull(horizonSchema, json);
-  if (horizon === null) throw invalid('horizon: must be the JSON that a base states');
+  if (horizon === null)
+    throw invalid('horizon: must be the JSON of a horizon, as a base backup records it');
   return horizon;
 }

@@ -146,7 +146,7 @@ export class ExportStreams {
       throw new EvenkeelError('audit_off', 'audit_off: this server has no audit log');
     const name = this.#nameOf(caller);
     if (!this.#slots.canTake(name)) {
-      const text = `this server has as many exports under way as it allows ${name || 'this caller'}; ask another one`;
+      const text = `${name || 'this caller'} has reached this server's limit of concurrent exports; ask another server`;
       throw new EvenkeelError('overloaded', text);
     }
     this.#slots.take(name, call);

@@ -29,7 +29,7 @@ export function auditHandlers(deps: ServiceDeps) {
     GetCheckpoint: handle(method.getCheckpoint, async ({ log }) => {
       const note = await auditOf(deps).checkpoint(log);
       if (note !== null) return { note };
-      throw new EvenkeelError('no_checkpoint', `no_checkpoint: log ${log} has none yet`);
+      throw new EvenkeelError('no_checkpoint', `no_checkpoint: log ${log} has no checkpoint yet`);
     }),
     GetAuditKeys: handle(method.getAuditKeys, async () => {
       const audit = auditOf(deps);

@@ -98,7 +98,7 @@ export class BankAgent extends Caller {
   #denied(where: string, isReserved = false): EvenkeelError {
     const others = isWrite(this.rule) ? 'reader and writer' : 'reader';
     const roles = isReserved
-      ? 'lender there, since it is reserved'
+      ? 'lender there, because the ledger is reserved'
       : `lender there, or for ${others} in all codes`;
     const operator = this.rule.call === OPENING ? 'operator, and for ' : '';
     const text = `${this.name} may not call ${this.rule.call} in ${where}: ask an administrator for the role ${operator}${roles}`;

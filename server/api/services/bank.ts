@@ -103,7 +103,7 @@ export function bankHandlers(deps: BankDeps): Record<string, Handler> {
     if (isWrite(caller.rule)) deps.rateLimits.of(caller)?.check();
     const name = requesterOf(caller).caller;
     if (!slots.canTake(name))
-      throw overloaded(`${name} has its share of this server's ${BANK_CALLS_MAX} calls of Bank`);
+      throw overloaded(`${name} has used its share of this server's ${BANK_CALLS_MAX} Bank calls`);
     slots.take(name, call);
     try {
       const run = () => runJob(deps, method, call, agent, signal);
@@ -189,7 +189,7 @@ function ledgerOf(method: DescMethod, request: Buffer): number | null {
   try {
     ({ ledger } = fromBinary(GetInstitutionRequestSchema, request, { readUnknownFields: false }));
   } catch {
-    throw invalid(`the request is no valid ${method.input.name}`);
+    throw invalid(`the request is not a valid ${method.input.name}`);
   }
   if (ledger === 0 && method === Bank.method.resolveNames) return null;
   if (ledger === 0) throw invalid("ledger: missing; give the number of the institution's ledger");

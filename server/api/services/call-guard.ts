@@ -167,7 +167,7 @@ export class CallGuard {
     if (calls.canTake(name)) calls.take(name, this);
     else {
       const share = `its share of this server's ${CALLS_MAX} open calls`;
-      this.#refuse(overloaded(`${name || 'this caller'} has ${share}`));
+      this.#refuse(overloaded(`${name || 'this caller'} has used ${share}`));
     }
     return !this.#hasEnded;
   }

@@ -100,7 +100,7 @@ export function withChainRetries(
  * which is not true of the whole request.
  */
 function lookupFailed(cause: EvenkeelError): EvenkeelError {
-  const text = `the first member of a chain exists, but the others could not be looked up (${cause.message}); send the same request again`;
+  const text = `the first member of a chain exists, but the other members could not be looked up (${cause.message}); send the same request again`;
   return new EvenkeelError('unavailable', text, { cause });
 }
 

@@ -80,7 +80,8 @@ export function checkCluster(
 }
 
 function notKnownYet(): EvenkeelError {
-  const text = 'this server does not know yet whether its cluster succeeds yours; ask another one';
+  const text =
+    "this server does not know yet whether its cluster is the successor of the client's cluster; ask another server";
   return new EvenkeelError('unavailable', text, { nothingDone: true });
 }
 
@@ -88,7 +89,7 @@ function otherCluster(own: string, wanted: string | string[]): EvenkeelError {
   const shown = /^[0-9a-f]{32}$/.test(String(wanted)) ? String(wanted) : 'one with an invalid id';
   return new EvenkeelError(
     'other_cluster',
-    `other_cluster: this is cluster ${own}, which is neither the client's cluster, ${shown}, nor its successor; nothing was done. Check the addresses, and for a command EVENKEEL_CLIENT. If the cluster was restored from a backup, restart the program (with the new clusterId, if it sets one), and send again what it booked after that backup`,
+    `other_cluster: this is cluster ${own}, which is neither the client's cluster, ${shown}, nor its successor; nothing was done. Check the addresses and, if you ran a command, EVENKEEL_CLIENT. If the cluster was restored from a backup, restart the program (with the new clusterId, if it sets one), and send again what it booked after that backup`,
     { nothingDone: true },
   );
 }

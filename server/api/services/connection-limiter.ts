@@ -59,7 +59,7 @@ const EXCESS_TEXTS: Record<EndReason, string> = {
     'the rest of an incomplete request did not arrive in time. End each call after its last message',
 };
 const TOO_MANY_CALLS =
-  'this server has the maximum number of calls open, and this connection more than its share. End some first';
+  'this server has the maximum number of calls open, and this connection has more than its share. End some calls first';
 const LONG_HEADERS = 'the headers of the call are too long: send less metadata';
 
 /** Overhead that HTTP/2 counts for each header, besides its name and value. */

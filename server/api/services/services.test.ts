@@ -108,7 +108,7 @@ describe('the Ledger service', () => {
     [{ accountIds: Array.from({ length: 257 }, () => [1]) }, 'account_ids: 257, must be 1 .. 256'],
     [{ accountIds: [[1], [2]], query: { limit: 4_096 } }, 'at most 4095 for 2 accounts'],
     [{ accountIds: [[1]], query: { accountId: [1] } }, 'query.account_id'],
-    [{ accountIds: [[...wireBytes(SPREAD_ID)]] }, 'account_ids[0]: is spread'],
+    [{ accountIds: [[...wireBytes(SPREAD_ID)]] }, 'account_ids[0]: is a spread account'],
     [{ accountIds: [[1]], query: { pageToken: [1] } }, 'query.page_token'],
   ])('refuses statements that are asked for wrongly (%#)', async (request, text) => {
     await expect(server.call('Ledger/GetStatements', request)).rejects.toMatchObject({

@@ -287,6 +287,6 @@ function takesLargeResponses(metadata: Metadata): boolean {
 }
 
 function tooLong({ length }: Buffer): EvenkeelError {
-  const text = `answer_too_long: the answer has ${length} bytes, and clients take ${RESPONSE_BYTES_MAX} unless told otherwise; ask for it in pages, with a limit`;
+  const text = `answer_too_long: the answer has ${length} bytes, and clients accept at most ${RESPONSE_BYTES_MAX} by default; request it in pages, with a limit`;
   return new EvenkeelError('answer_too_long', text);
 }

@@ -141,7 +141,7 @@ export class WatchStreams {
     }
     const why =
       this.count < WATCH_STREAMS_MAX
-        ? `${name || 'this caller'} has its share of this server's ${WATCH_STREAMS_MAX} event streams`
+        ? `${name || 'this caller'} has used its share of this server's ${WATCH_STREAMS_MAX} event streams`
         : `this server has ${WATCH_STREAMS_MAX} event streams open, which is the maximum`;
     throw new EvenkeelError('overloaded', `${why}; ask another one`);
   }

@@ -37,7 +37,7 @@ export async function waitForLocks(
 }
 
 export function lockedText(file: string): string {
-  return `another program has locked ${file}: this server starts once that ends its transaction`;
+  return `another program has locked ${file}: this server starts once that program ends its transaction`;
 }
 
 /** Recovers the WAL that a previous process left, and throws unless the file can be read. */

@@ -111,7 +111,7 @@ test("a conversion waits for another program's transaction", async () => {
   const other = new Sqlite(file).exec('BEGIN IMMEDIATE');
   const told = await start(file, 'c', (text) => text.includes('has locked') && other.close());
   expect(told.filter((text) => !text.startsWith('convert'))).toEqual([
-    `another program has locked ${file}: this server starts once that ends its transaction`,
+    `another program has locked ${file}: this server starts once that program ends its transaction`,
     'the books are converted',
   ]);
   prepareFile(file, 1, 'c');

@@ -343,7 +343,7 @@ export class StorageThread {
       const text =
         cause === 'full'
           ? `the disk of ${file} is full, so the books of unit ${unit} wait; free some space`
-          : `another program has locked ${file}, so the books of unit ${unit} wait; end its transaction`;
+          : `another program has locked ${file}, so the books of unit ${unit} wait; end that program's transaction`;
       this.#log('warn', text, { unit });
     }, LOCK_MS);
     open.lock = { timer: timer.unref(), isLogged: false };

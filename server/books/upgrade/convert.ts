@@ -123,7 +123,7 @@ export function converting(open: (file: string) => Database): (file: string) => 
     } catch (error) {
       database.close();
       if ((error as { code?: unknown }).code !== 'SQLITE_FULL') throw error;
-      const text = `disk_full: ${file} is of an earlier release, and its temporary conversion has run out of free space; set TMPDIR to a directory with more`;
+      const text = `disk_full: ${file} is of an earlier release, and its temporary conversion has run out of free space; set TMPDIR to a directory with more free space`;
       throw new EvenkeelError('disk_full', text, { cause: error });
     }
   };

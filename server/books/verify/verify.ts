@@ -268,12 +268,12 @@ function wasDatabase(file: string): boolean {
 function unread(file: string, error: Error & { readonly code: string }): EvenkeelError {
   const { code, message } = error;
   const todo = isLocked(error)
-    ? 'another program has locked it: try again once that is done'
+    ? 'another program has locked it: try again when that program has finished'
     : code === 'SQLITE_NOTADB'
       ? 'it is not an SQLite database'
       : /^SQLITE_(READONLY|CANTOPEN|PERM|AUTH)/.test(code)
-        ? 'this user may not read it, or not write beside it, which SQLite needs while no server has it open: verify a copy'
-        : 'the disk failed, or this machine lacks disk space or memory';
+        ? 'this user may not read the file, or may not write to its folder. SQLite needs both while no server has the file open: verify a copy'
+        : 'the disk failed, or this machine is out of disk space or memory';
   const cause = existsSync(file) ? todo : 'it is missing';
   const text = `${file} was not verified, and nothing is known of its books: ${cause} (${code}: ${message})`;
   return new EvenkeelError('books_unread', text, { cause: error });

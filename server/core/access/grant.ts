@@ -148,10 +148,10 @@ export function holderProblem(holder: Pick<GrantSet, 'name' | 'role' | 'ledgers'
   if (!ROLES.includes(role)) return `role: must be one of ${ROLES.join(', ')}`;
   if (role === 'administrator' && isGroup(name)) return `role: ${NO_GROUP_ADMINISTERS}`;
   if (ledgers.length > GRANTS_PER_NAME_MAX) {
-    return `ledgers: at most ${GRANTS_PER_NAME_MAX}; name none for all`;
+    return `ledgers: at most ${GRANTS_PER_NAME_MAX}; leave the list empty for all ledgers`;
   }
   if (!ledgers.every((ledger) => isIntegerIn(ledger, 1, U32_MAX))) {
-    return `ledgers: each is 1 to ${U32_MAX}; name none for all`;
+    return `ledgers: each is 1 to ${U32_MAX}; leave the list empty for all ledgers`;
   }
   return ledgers.length > 0 && !hasScope(role)
     ? `ledgers: an ${role} can't be limited to ledgers; leave it out`

@@ -319,7 +319,8 @@ export class Arbiter implements ArbiterView {
       if (this.#isEnded) return;
       const isRefused = kind === 'create' && newest?.number === known;
       if (error !== null) this.#fail(error.message);
-      else if (isRefused) this.#fail('it refuses to create a record that it does not have');
+      else if (isRefused)
+        this.#fail('it refuses to create a record, although that record does not exist');
       else this.#learn(newest);
     };
   }

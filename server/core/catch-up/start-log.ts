@@ -6,7 +6,7 @@ import type { Log } from '../log/log.ts';
 import type { UnitLog } from '../log/unit-log.ts';
 
 const REPLACE =
-  "move the content of this server's data folder elsewhere, and add it under a new id with 'evenkeel member replace'";
+  "move the content of this server's data folder elsewhere, and add the server under a new id with 'evenkeel member replace'";
 
 const LOG_LOST = 'log_lost';
 
@@ -24,7 +24,7 @@ export function startLog(log: Log, { unit, index, term, membership }: BooksImage
   if (log.wasEmpty && index > 0) {
     const text =
       `the books of unit ${unit} end at entry ${index}, but there is no log: the record of this server's votes ` +
-      `is gone with it; ${REPLACE}`;
+      `was lost with the log; ${REPLACE}`;
     throw codedError(LOG_LOST, text);
   }
   const stored = log.unit(unit);
@@ -32,7 +32,7 @@ export function startLog(log: Log, { unit, index, term, membership }: BooksImage
   if (index < stored.firstIndex() - 1 && stored.recovering) log.empty(unit);
   if (index < stored.firstIndex() - 1) {
     const text =
-      `the books of unit ${unit} end at entry ${index}, the log begins after ` +
+      `the books of unit ${unit} end at entry ${index}, but the log begins after entry ` +
       `${stored.firstIndex() - 1}: the disk has lost commits, or the books were put back from an older copy`;
     throw codedError('books_behind', text);
   }
@@ -83,7 +83,7 @@ export function lostEntriesError(
   last: number,
 ): EvenkeelError {
   const text =
-    `server ${leader} has counted on entries of unit ${unit} up to ${commit} that this one acknowledged, and its ` +
+    `server ${leader} relies on entries of unit ${unit} up to ${commit}, which this server acknowledged, but this server's ` +
     `log ends at ${last}: the disk lost data that it had reported as synced; check the disk, ${REPLACE}`;
   return codedError(LOG_LOST, text);
 }

@@ -233,7 +233,7 @@ function compareKeys(bytes: Uint8Array, ranges: Uint32Array, a: number, b: numbe
   return ranges[a + 1]! - i - (ranges[b + 1]! - k);
 }
 
-const NOT_UTF_8 = 'not UTF-8; encode it as that';
+const NOT_UTF_8 = 'not UTF-8; encode it as UTF-8';
 /**
  * The lowest code point that UTF-8 encodes with 0, 1, 2 or 3 continuation bytes. Detects overlong
  * encodings.

@@ -66,10 +66,12 @@ export function decodeStatements(bytes: Uint8Array): DecodedStatements {
   const count = accountIds.length;
   if (count < 1 || count > STATEMENTS_MAX)
     throw invalid(`account_ids: ${count}, must be 1 .. ${STATEMENTS_MAX}`);
-  if (query.accountId.length > 0) throw invalid('query.account_id: is set, must be in account_ids');
+  if (query.accountId.length > 0)
+    throw invalid('query.account_id: must not be set; list the accounts in account_ids');
   if (query.pageToken.length > 0)
-    throw invalid('query.page_token: is set, must be given to GetAccountTransfers');
-  if (query.unit !== 0) throw invalid('query.unit: is set, must be given to GetAccountTransfers');
+    throw invalid('query.page_token: must not be set in this call; use GetAccountTransfers');
+  if (query.unit !== 0)
+    throw invalid('query.unit: must not be set in this call; use GetAccountTransfers');
   const quota = Math.floor(READ_ROWS_MAX / count);
   if (query.limit > quota)
     throw invalid(`query.limit: ${query.limit}, at most ${quota} for ${count} accounts`);
@@ -82,7 +84,7 @@ export function decodeStatements(bytes: Uint8Array): DecodedStatements {
     const accountId = wireWords(id, `account_ids[${i}]`);
     // An account sharded over all units would have to ask each of them for hundreds of rows.
     if (isSpreadId(accountId, 0))
-      throw invalid(`account_ids[${i}]: is spread, must be read by GetAccountTransfers`);
+      throw invalid(`account_ids[${i}]: is a spread account; read it with GetAccountTransfers`);
     return { ...shared, accountId, isBrief: true };
   });
   return { queries, consistent: request.consistent };
@@ -98,7 +100,7 @@ export function decodeQueryAccounts(bytes: Uint8Array): AccountsRequest {
   const request = decodeRequest(QueryAccountsRequestSchema, bytes);
   const { unit, at } = request;
   checkTimestamp('at', at);
-  if (at !== 0n && unit === 0) throw invalid('at: needs unit, for each unit has its own time');
+  if (at !== 0n && unit === 0) throw invalid('at: needs unit, because each unit has its own time');
   if (at !== 0n && request.fromTimestamp > at) throw invalid('from_timestamp: after at');
   return {
     ...queryOf(request),

@@ -239,7 +239,7 @@ function countEvents(
  * the whole hold, which can't be captured again.
  */
 const POST_WITHOUT_AMOUNT =
-  'not given; a post must say how much: 2^128-1 for all that is reserved, or less; for nothing send 0 as one zero byte, or void the transfer';
+  'not given; a post must say how much: 2^128-1 for all that is reserved, or less; to post nothing, send 0 as one zero byte, or void the transfer';
 
 function readTransfer(reader: ProtoReader, records: Uint32Array, base: number): void {
   let code = 0;
@@ -301,7 +301,7 @@ function readTransfer(reader: ProtoReader, records: Uint32Array, base: number): 
   }
   const isBlock = (flags & BLOCKING) !== 0 && (flags & TransferFlag.pending) !== 0;
   if (isBlock && !(hasNote && packer.hasText(reader))) {
-    reader.failField(TransferTag.note >>> 3, 'a block needs its reason; give it as the text');
+    reader.failField(TransferTag.note >>> 3, 'a block needs its reason; give it as note.text');
   }
   if (hasNote) flags |= TransferFlag.noted;
   else if ((flags & TransferFlag.noted) !== 0)

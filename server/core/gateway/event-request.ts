@@ -510,6 +510,6 @@ export function diskFull(unit: number, mayBeDone: boolean): EvenkeelError {
 }
 
 function undecided(): EvenkeelError {
-  const text = `the result of a transfer depends on another one between units, which has not been decided for ${UNDECIDED_MS_MAX / 1_000} s; a unit may be down (see 'evenkeel status'). No id is used up by waiting: send the request again with the same ids`;
+  const text = `the result of a transfer depends on another transfer between units, which has not been decided for ${UNDECIDED_MS_MAX / 1_000} s; a unit may be down (see 'evenkeel status'). No id is used up by waiting: send the request again with the same ids`;
   return codedError('unavailable', text);
 }

@@ -389,7 +389,7 @@ export class ScopedGateway implements LedgerGateway {
     if (!writes.isAll && !isInside(writes, records, at)) verb = 'book on';
     else if (side === 'debit' && this.#overdrawsOutside(records, record, isInside))
       verb = 'overdraw';
-    return this.#denied(field, `may not ${verb} this account, or there is none`);
+    return this.#denied(field, `may not ${verb} this account, or the account does not exist`);
   }
 
   #barred(field: string, what: string): EvenkeelError {

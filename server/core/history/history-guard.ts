@@ -303,6 +303,6 @@ export function isAcceptable({
 export function quarantinedError(): EvenkeelError {
   return new EvenkeelError(
     'unavailable',
-    'history_diverged: this server holds entries that the cluster has lost; ask another',
+    'history_diverged: this server holds entries that the cluster has lost; ask another server',
   );
 }

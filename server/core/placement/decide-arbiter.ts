@@ -68,7 +68,7 @@ function primaryCity({ topology, siteOf }: ClusterSituation): string | LayoutRef
   if (far === undefined || others.length > 0 || countOf('city', near, siteOf) > 1)
     return refusal(
       'arbiter_topology',
-      'an arbiter needs two cities, and in the second one a single server, in a zone of leader weight 0: with more, none of them would have every commit; remove servers or change weights first',
+      'an arbiter needs two cities. The second city must have exactly one server, in a zone of leader weight 0, because with more servers none would have every commit; remove servers or change weights first',
     );
   const { city } = siteOf(near[0]!)!;
   if (countOf('zone', near, siteOf) < 2)

@@ -45,7 +45,7 @@ export function setZone(
   if (leaderWeight === 0 && !hasLeadingZone(topology, zones))
     return refusal(
       'no_leading_zone',
-      'no zone with servers would have a leader weight above 0; raise another one first',
+      'no zone with servers would have a leader weight above 0; raise the weight of another zone first',
     );
   const lists = new Planner(revised(topology, { zones }), siteOf, isAvailable).reordered();
   const placements = (topology.layout?.placements ?? [])
@@ -83,7 +83,7 @@ export function survive(
   if (arbiter?.next !== undefined)
     return refusal(
       'change_in_flight',
-      "the arbiter is still being changed; ask again when 'evenkeel survive' shows that done",
+      "the arbiter is still being changed; try again when 'evenkeel survive' shows that the change is done",
     );
   return (
     silentCity(situation, survives) ??
@@ -105,7 +105,7 @@ function silentCity(
   const heard = topology.servers.filter(({ id }) => isHeard(id)).map(cityOf);
   const silent = topology.servers.map(cityOf).find((city) => !heard.includes(city));
   if (silent === undefined) return null;
-  const why = survives === 'zone' ? 'both sides could then book' : 'commits would wait for it';
+  const why = survives === 'zone' ? 'both cities could then book' : 'commits would wait for it';
   return refusal(
     'city_silent',
     `no server in ${silent} answers, and ${why}; bring that city back first`,
@@ -164,7 +164,7 @@ function inUse(
   if (staying === undefined) return null;
   return refusal(
     'change_in_flight',
-    `a replica of unit ${staying.unit} has yet to leave zone ${zone}; ask again when 'evenkeel unit list' shows it done`,
+    `a replica of unit ${staying.unit} has not left zone ${zone} yet; try again when 'evenkeel unit list' shows that the move is done`,
   );
 }
 

@@ -28,7 +28,7 @@ export function removalRefusal(
   if (layout.survives === 'city' && cities < 2)
     return refusal(
       'too_few_cities',
-      "commits need two cities, and one would be left; add a server in another city, or go back with 'evenkeel survive zone' first",
+      "commits need two cities, and only one would be left; add a server in another city, or go back with 'evenkeel survive zone' first",
     );
   const { keepers } = layout;
   const limited = layout.placements.filter(({ zones }) => zones !== undefined);
@@ -42,7 +42,7 @@ export function removalRefusal(
   if (limited.length === 0 || successors.length === keepers.length) return null;
   return refusal(
     'keeper_shut_out',
-    "the limits of the units would leave too few servers that may hold all of them; widen one with 'evenkeel unit place', or name fewer with 'evenkeel unit keepers' first",
+    "the units' zone limits would leave too few servers that may hold all units; widen a limit with 'evenkeel unit place', or name fewer keepers with 'evenkeel unit keepers' first",
   );
 }
 
@@ -73,10 +73,10 @@ function stoppedUnit(
   if (stopped.some((id) => !isLeft(id) && !ids.includes(id)))
     return refusal(
       'change_in_flight',
-      `${text}, and has yet to replace one that was removed; ask again when 'evenkeel unit list' shows it done`,
+      `${text}, and has not yet replaced a server that was removed; try again when 'evenkeel unit list' shows that the move is done`,
     );
   return refusal(
     'quorum_at_risk',
-    `${text}, of which too few would be left that answer; remove fewer at once, or bring the others back first`,
+    `${text}, and too few of the remaining ones answer; remove fewer at once, or bring the unreachable servers back first`,
   );
 }

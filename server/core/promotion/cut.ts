@@ -109,7 +109,7 @@ export function findCut(survivor: Survivor): PromotionCut {
     if (machine.index < commit) certain[i] = certaintyOf(machine);
   }
   const empty = machines.filter(({ initialised }) => !initialised).map(({ unit }) => unit);
-  if (empty.length > 0) throw notAllUnits(self, `has nothing yet of units ${empty.join(', ')}`);
+  if (empty.length > 0) throw notAllUnits(self, `has no data yet for units ${empty.join(', ')}`);
   const ledgers = checkedLedgers(self, machines);
   const cuts = units.map((unit, i) => cutOf(unit, certain[i]!.through));
   const memberships = [survivor.registryMemberships, ...units.map((unit) => unit.memberships)];
@@ -188,8 +188,8 @@ function checkedLedgers(self: number, machines: readonly Machine[]): number[] {
   }
   const named = faults.slice(0, FAULTS_NAMED).join('; ');
   const text =
-    `some books of server ${self} hold entries whose counterparts in other units it never got (${named}). ` +
-    "This happens to a server that was catching up, or is not in the far city; promote another one, or run 'evenkeel restore'";
+    `some books of server ${self} hold entries whose counterparts in other units the server never received (${named}). ` +
+    "This happens to a server that was catching up, or is not in the far city; promote another server, or run 'evenkeel restore'";
   throw codedError('books_beyond_cut', text);
 }
 

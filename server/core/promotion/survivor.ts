@@ -118,7 +118,7 @@ export function loadSurvivor(
 ): Survivor {
   if (log.recovering.length > 0) {
     const units = log.recovering.map(({ id }) => id).join(', ');
-    const text = `the log of server ${self} is corrupt, and may lack entries of units ${units}; ${RESTORE}`;
+    const text = `the log of server ${self} is corrupt, and may be missing entries of units ${units}; ${RESTORE}`;
     throw codedError('log_damaged', text);
   }
   const registryLog = log.unit(REGISTRY_UNIT);

@@ -22,7 +22,7 @@ export class ArchivedError extends EvenkeelError {
     const text =
       positions.length === 0
         ? `transfers up to ${until} are archived; ask for later ones, or read the backup`
-        : `ids[${positions[0]}]: transfers up to ${until} are archived, and this id is from before then; only the backup can tell more`;
+        : `ids[${positions[0]}]: transfers up to ${until} are archived, and this id is from before then; look for the transfer in the backup`;
     super('archived', `archived: ${text}`);
     this.horizon = horizon;
     this.positions = positions;

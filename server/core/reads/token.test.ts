@@ -48,7 +48,7 @@ describe('a page token', () => {
     ['another amount', packTransferQuery({ ...ALL, amountMin: 1n })],
   ])('is refused with other conditions: %s', (_, filter) => {
     expect(() => decodeToken(TOKEN, KIND, filter, UNITS)).toThrow(
-      'page_token: of a request with other conditions',
+      'page_token: is for a request with other conditions',
     );
   });
 

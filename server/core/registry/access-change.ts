@@ -143,7 +143,7 @@ export function accessRequestProblem({ id, by, atMs, change }: AccessRequest): s
     case 'revokeName': {
       const problem =
         isGroup(change.name) || change.name === LOCAL
-          ? `${change.name} stands for many callers: take its roles with 'evenkeel access revoke'`
+          ? `${change.name} stands for many callers: remove its roles with 'evenkeel access revoke'`
           : nameProblem(change.name);
       return problem && `name: ${problem}`;
     }

@@ -226,7 +226,7 @@ function revoke(state: AccessState, change: RightsUpdate & { change: 'revoke' })
   );
   // Refuse, or the caller would wrongly believe that access to this ledger is gone.
   if (grants.some((grant) => isHeld(grant) && grant.ledger === ALL_LEDGERS)) {
-    const text = `${name} is ${role} in all ledgers: revoke that, and grant those that are to stay`;
+    const text = `${name} is ${role} in all ledgers: revoke the role in all ledgers, then grant it in the ledgers where it should stay`;
     return refuse(state, 'granted_everywhere', text);
   }
   const hadGrant = grants.length < state.grants.length;
@@ -236,7 +236,7 @@ function revoke(state: AccessState, change: RightsUpdate & { change: 'revoke' })
     state.isInForce &&
     !grants.some((one) => one.role === role)
   ) {
-    const text = `${name} is the last administrator with a grant: grant the role to another first`;
+    const text = `${name} is the last administrator with a grant: grant the role to somebody else first`;
     return refuse(state, 'last_administrator', text);
   }
   // A waiting request is valid only while its requester has the role. A requester whose own grants
@@ -293,12 +293,12 @@ function refuseIfLastAdministrator(
 ): AccessStep {
   const isNeeded = administratorsIn(before).has(name) && administratorsIn(after).size < least;
   if (!isNeeded || !before.isInForce) return done(after, true);
-  const text = `${name} is the last administrator${least > 1 ? ' but one, and four eyes need two' : ''}: grant the role to another first`;
+  const text = `${name} is the last administrator${least > 1 ? ' but one, and the four-eyes rule needs two' : ''}: grant the role to somebody else first`;
   return refuse(before, 'last_administrator', text);
 }
 
 function tooManyRevoked(state: AccessState): AccessStep {
-  const text = `a cluster keeps at most ${REVOKED_NAMES_MAX} revoked names: undo some whose credentials have expired`;
+  const text = `a cluster keeps at most ${REVOKED_NAMES_MAX} revoked names: undo the revocation of names whose credentials have expired`;
   return refuse(state, 'too_many_grants', text);
 }
 
@@ -376,7 +376,7 @@ function settle(
     return done({ ...state, approvals: state.approvals.filter((one) => one !== approval) }, true);
   }
   if (askedBy === by) {
-    const text = `${by} has asked for request ${number}: somebody else must approve it`;
+    const text = `${by} made request ${number}: somebody else must approve it`;
     return refuse(state, 'own_request', text);
   }
   if (approval.isDone) return done(state, false);
@@ -403,7 +403,7 @@ function refuseLocal(state: AccessState, what: string): AccessStep {
 }
 
 export function noSuchRequest(number: number): string {
-  return `no request ${number} waits; one ends after a day. 'evenkeel access list' shows those that do`;
+  return `no request ${number} waits for approval; requests expire after a day. 'evenkeel access list' shows the waiting requests`;
 }
 
 function compare(a: Grant, b: Grant): number {

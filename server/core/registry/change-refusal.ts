@@ -112,7 +112,7 @@ export function refusalByHealth(
   if (!health.settled && !waits) {
     return refusal(
       'change_in_flight',
-      'an earlier change of members has not finished yet; ask again when status shows it done',
+      "an earlier change of members has not finished yet; try again when 'evenkeel status' shows that it is done",
     );
   }
   if (change.change === 'addServer') return farServerRefusal(topology, change.server, health);
@@ -124,7 +124,7 @@ export function refusalByHealth(
     const silent = left.filter(({ id }) => !health.isHeard(id));
     return refusal(
       'quorum_at_risk',
-      `of the ${left.length} servers that would be left ${idsOf(silent)} cannot be reached, and ${needOf(topology, voters, isAnswering)}; bring them back first`,
+      `of the ${left.length} servers that would be left, ${idsOf(silent)} cannot be reached, and ${needOf(topology, voters, isAnswering)}; bring them back first`,
     );
   }
   return change.acceptRisk === true ? null : zoneLossRefusal(topology, left, health);
@@ -148,10 +148,10 @@ function farServerRefusal(
   if (far !== undefined)
     return refusal(
       'second_far_server',
-      `with an arbiter only one server may stand outside ${city}; stop and remove server ${far} first, or drop the arbiter with 'evenkeel survive city'`,
+      `with an arbiter only one server may be outside ${city}; stop and remove server ${far} first, or drop the arbiter with 'evenkeel survive city'`,
     );
   if (isWaived === true) return null;
-  return refusal('change_in_flight', `${city} has yet to go on alone; ask again in a few seconds`);
+  return refusal('change_in_flight', `${city} can't commit alone yet; retry in a few seconds`);
 }
 
 /**
@@ -169,7 +169,7 @@ function zoneLossRefusal(
   const zones = [...new Set(able.map(({ zone }) => zone))];
   return refusal(
     'zone_loss_at_risk',
-    `the cluster can lose any one zone now, and could not with servers in ${zones.join(' and ')} alone: add one in another zone first, or accept the risk (--accept-risk)`,
+    `the cluster can lose any one zone now, but could not with servers only in ${zones.join(' and ')}: add a server in another zone first, or accept the risk (--accept-risk)`,
   );
 }
 

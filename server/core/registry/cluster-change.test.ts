@@ -86,7 +86,7 @@ describe('a change of the cluster', () => {
   it('is refused where the loss of a zone would stop the cluster for ever after, unless that is accepted', () => {
     const atRisk = {
       code: 'zone_loss_at_risk',
-      message: expect.stringContaining('could not with servers in hz1 and hz2 alone'),
+      message: expect.stringContaining('could not with servers only in hz1 and hz2'),
     };
     expect(refusalByHealth(TOPOLOGY, remove(5), heard())).toMatchObject(atRisk);
     const accepted = { change: 'removeServers', ids: [5], acceptRisk: true } as const;

@@ -37,7 +37,7 @@ export interface VersionRefusal {
 export function tooOldError(refusal: VersionRefusal | null): EvenkeelError | null {
   if (refusal === null) return null;
   const [code, text] = refusal.isProvisional
-    ? (['unavailable', "this server has yet to learn the cluster's version; try again"] as const)
+    ? (['unavailable', "this server does not know the cluster's version yet; try again"] as const)
     : (['release_too_old', `release_too_old: ${refusal.message}`] as const);
   return new EvenkeelError(code, text, { nothingDone: true });
 }

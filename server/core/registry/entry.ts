@@ -130,7 +130,7 @@ export function decodeRegistryEntry(payload: Uint8Array): RegistryEntry {
   const stored = JSON.parse(new TextDecoder().decode(payload)) as RegistryEntry | WithSpareUnits;
   const decoded = stored.entry === 'withSpareUnits' ? stored.first : stored;
   if (KNOWN.includes(decoded.entry)) return decoded;
-  const text = "the registry's log was written by another release; run that one";
+  const text = "the registry's log was written by another release; run that release";
   throw codedError('registry_entry_unknown', text);
 }
 

@@ -62,7 +62,7 @@ export function feedRefusal(
   const owner = ownerOf(name);
   const own = feeds.filter((mark) => ownerOf(mark.name) === owner).length;
   if (own < FEEDS_PER_CALLER_MAX && feeds.length < FEEDS_MAX) return null;
-  const message = `the cluster knows ${own} feeds of this caller and ${feeds.length} in all, and takes ${FEEDS_PER_CALLER_MAX} and ${FEEDS_MAX}; keep a feed's name from one start to the next, and have 'evenkeel archive --ignore-feed' forget those that are gone`;
+  const message = `the cluster knows ${own} feeds of this caller (at most ${FEEDS_PER_CALLER_MAX}) and ${feeds.length} in all (at most ${FEEDS_MAX}); keep a feed's name from one start to the next, and use 'evenkeel archive --ignore-feed' to forget feeds that no longer exist`;
   return { code: 'too_many_feeds', message };
 }
 

@@ -119,7 +119,7 @@ export function horizonRefusal(
 export function tooNearRefusal(ms: number, nowMs: number, days: number): HorizonRefusal | null {
   const latestMs = nowMs - days * 86_400_000;
   if (ms <= latestMs) return null;
-  const message = `a horizon must lie at least ${days} days back; give a time up to ${isoTime(Math.max(0, Math.floor(latestMs)))}`;
+  const message = `a horizon must be at least ${days} days in the past; give a time up to ${isoTime(Math.max(0, Math.floor(latestMs)))}`;
   return { code: 'horizon_too_near', message };
 }
 
@@ -130,7 +130,7 @@ export function unitRefusal(horizon: Horizon, previous: Horizon | null): Horizon
   const why =
     horizon.epoch <= previous.epoch
       ? 'a horizon only moves forward; give a later date'
-      : "this base drops or widens one of its keep rules, or frees ids that it has retired; make a base that builds on the horizon's";
+      : "this base drops or widens one of the horizon's keep rules, or frees ids that the horizon has retired; make a base that builds on the horizon's base";
   const message = `the horizon is at epoch ${previous.epoch} (${timeText(previous.time)}), and ${why}`;
   return { code: 'horizon_goes_back', message };
 }

@@ -85,6 +85,6 @@ export function staleFeedError(
   if (!replica.staleness.isStale() && !server.isCutOff) return null;
   const why = server.isCutOff
     ? 'this server reaches no other zone'
-    : `this server's replica of unit ${replica.unit} is behind its leader, or reaches none`;
+    : `this server's replica of unit ${replica.unit} is behind its leader, or cannot reach a leader`;
   return new EvenkeelError('unavailable', `${why}; resume on another server after the last event`);
 }

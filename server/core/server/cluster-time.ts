@@ -36,6 +36,6 @@ export function currentTimeMs({ reachedMs, isKnown }: ClusterTime): number {
   if (isKnown) return reachedMs;
   throw new EvenkeelError(
     'unavailable',
-    'unavailable: this server hears no majority, and so does not know the time; ask another',
+    'unavailable: this server cannot reach a majority of the servers, so it does not know the time; ask another server',
   );
 }

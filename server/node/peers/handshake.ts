@@ -146,7 +146,7 @@ function foundersRefusal(hello: PeerHello, { self, founders }: HelloRules): stri
   if (hello.founders.length === 0 || founders.length === 0) return null;
   const [own, others] = [founders.join(', '), hello.founders.join(', ')];
   if (own === others) return null;
-  return `the founders of server ${self} (${own}) and of server ${hello.serverId} (${others}) differ: give both the same 'servers', and the one that was wrong an empty data folder; a server that is added to a running cluster needs 'join: true'`;
+  return `the founders of server ${self} (${own}) and of server ${hello.serverId} (${others}) differ: give both the same 'servers', and empty the data folder of the server whose list was wrong; a server that is added to a running cluster needs 'join: true'`;
 }
 
 const LANES: readonly (Lane | null)[] = [null, 'control', 'bulk'];

@@ -145,12 +145,12 @@ function divergedText(self: ServerId, peer: ServerId, unit: number): string {
   const where = unit === 0 ? 'the registry' : `unit ${unit}`;
   return (
     `history_diverged: servers ${self} and ${peer} have conflicting entries in ${where}, so acknowledged transfers may be lost. ` +
-    "The server in quarantine, which knows no leader, keeps them: stop it, run 'evenkeel salvage' on its data folder, and then 'evenkeel member replace --keep-data'"
+    "The server in quarantine, which knows no leader, still has those transfers: stop it, run 'evenkeel salvage' on its data folder, and then 'evenkeel member replace --keep-data'"
   );
 }
 
 function rolledBackText(id: ServerId): string {
-  return `rolled back: server ${id} lacks state that it had before, so its data folder is a clone or a restored snapshot. Switch a clone off, and otherwise run 'evenkeel member replace ${id} --keep-data'`;
+  return `rolled back: server ${id} lacks state that it had before, so its data folder is a clone or a restored snapshot. If it is a clone, switch it off. Otherwise run 'evenkeel member replace ${id} --keep-data'`;
 }
 
 function duplicateText(id: ServerId): string {

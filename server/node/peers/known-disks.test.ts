@@ -20,7 +20,7 @@ describe('the disks of peers', () => {
     expect(new KnownDisks(folder, () => {}).refusalOf(2, OLD)).toBeNull();
     for (let start = 0; start < 2; start++) {
       const disks = new KnownDisks(folder, () => {});
-      expect(disks.refusalOf(2, NEW)?.text).toContain(`other disk: server 2 came with disk ${OLD}`);
+      expect(disks.refusalOf(2, NEW)?.text).toContain(`other disk: server 2 had disk ${OLD}`);
       expect(disks.refusalOf(2, NEW)?.text).toContain('add it under a new id');
       expect(disks.refusalOf(2, OLD)).toBeNull();
     }

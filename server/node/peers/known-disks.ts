@@ -53,9 +53,9 @@ export class KnownDisks {
     if (recorded === disk) return null;
     if (recorded !== undefined)
       return otherDiskRefusal(
-        `server ${peer} came with disk ${recorded} before and has ${disk} now; its votes and acknowledged entries are lost. Run 'evenkeel member replace ${peer}' on its machine to add it under a new id`,
+        `server ${peer} had disk ${recorded} before and has disk ${disk} now; its votes and acknowledged entries are lost. Run 'evenkeel member replace ${peer}' on its machine to add it under a new id`,
       );
-    if (disk === '') return { text: `no disk: server ${peer} does not say which one it has` };
+    if (disk === '') return { text: `no disk: server ${peer} does not report which disk it has` };
     try {
       this.#write({ ...Object.fromEntries(this.#disks), [`${peer}`]: disk });
     } catch (error) {

@@ -13,7 +13,7 @@ import { UNIDENTIFIED_MAX, UNIDENTIFIED_MS_MAX } from './limits.ts';
 import type { ReceiverTransport } from './transport.ts';
 
 const NO_PLAINTEXT =
-  "this server does not accept plaintext from servers: give the caller tls, or this one tls.plaintext 'all' until it has";
+  "this server does not accept plaintext from servers: set tls on the calling server, or until then set tls.plaintext to 'all' on this server";
 
 /**
  * Listens on the peer port, and passes each incoming stream to `onCall`. Connections without an

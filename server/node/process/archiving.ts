@@ -94,7 +94,7 @@ export class Archiving {
     if (!(await new Promise((resolve) => registry.confirmCurrent(resolve))))
       throw refused('unavailable', "this server does not reach the registry's leader");
     if (units.some(({ group }) => group.isHalted))
-      throw refused('unavailable', 'this server is repairing its books; ask another');
+      throw refused('unavailable', 'this server is repairing its books; ask another server');
     changes.checkHorizon(horizon);
     if (registry.horizon?.baseHash === horizon.baseHash && registry.horizon.epoch === horizon.epoch)
       return false;
@@ -132,7 +132,7 @@ export class Archiving {
     if (isInForce && owner.length < prefix.length)
       throw denial(
         'permission_denied',
-        `${caller} has a slash, so its feeds need a grant to that name, and not only to a group`,
+        `the name ${caller} has a slash, so its feeds need a grant to that name itself; a grant to a group is not enough`,
       );
     if (owner.length > prefix.length)
       throw denial('permission_denied', `'${name}' names a feed of another caller: rename yours`);
@@ -183,7 +183,7 @@ async function assertSealed(audit: Audit, { epoch, time, units }: ClusterHorizon
     const { root, row } = units[i]!;
     if (Buffer.from(head.root, 'base64').toString('hex') !== root || head.row !== `${BigInt(row)}`)
       throw differs(
-        `in unit ${i + 1} the base has other records than epoch ${epoch} of this cluster`,
+        `in unit ${i + 1} the base has different records from epoch ${epoch} of this cluster`,
       );
     const ms = BigInt(head.time) / 1_000_000n;
     if (ms > lastMs) lastMs = ms;
@@ -228,7 +228,7 @@ function assertFeedsPassed(
         `feed '${name}' has stored events only up to ${new Date(beforeMs).toISOString()}`,
     );
   if (behind.length > lags.length) lags.push(`${behind.length - lags.length} more are behind`);
-  const text = `${lags.join(', and ')}, and would never get those up to ${timeText(horizon.time)}; let it catch up, or give --ignore-feed with its name if it is gone for good`;
+  const text = `${lags.join(', and ')}, and would never get the remaining events up to ${timeText(horizon.time)}; let the feed catch up, or give --ignore-feed with its name if it is gone for good`;
   throw refused('feed_behind', text);
 }
 

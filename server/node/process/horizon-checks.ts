@@ -30,7 +30,7 @@ export async function assertBooksAllow(
   const problem =
     rulesProblem(horizon, previous) ?? (await idsProblem(horizon, previous, timeMs, read));
   if (problem !== null) {
-    const text = `base_differs: the base ${problem}; make it again with 'evenkeel backup --base' of the server's release`;
+    const text = `base_differs: the base ${problem}; make it again with 'evenkeel backup --base', using the same release as the server`;
     throw new EvenkeelError('base_differs', text);
   }
   await assertDaysClosed(timeMs, ignoredLedgers, read);
@@ -91,12 +91,12 @@ async function assertDaysClosed(
     .map(({ ledger }) => ledger)
     .filter(isChecked);
   if (open.length > 0) {
-    const text = `day_open: a business day that ended before the horizon is not closed, and closing it needs the transfers since; have 'evenkeel day close' run for ${ledgersText(open)}, or pass one with --ignore-ledger`;
+    const text = `day_open: a business day that ended before the horizon is not closed, and closing it needs the transfers since that day; run 'evenkeel day close' for ${ledgersText(open)}, or skip a ledger with --ignore-ledger`;
     throw new EvenkeelError('day_open', text);
   }
   const unreadable = unreadableLedgers.filter(isChecked);
   if (unreadable.length > 0) {
-    const text = `day_open: the control records of ${ledgersText(unreadable)} can't be read, so a day before the horizon may be open; 'evenkeel day status --all' gives the reason, and --ignore-ledger passes such a ledger`;
+    const text = `day_open: the control records of ${ledgersText(unreadable)} can't be read, so a day before the horizon may be open; 'evenkeel day status --all' gives the reason, and --ignore-ledger skips such a ledger`;
     throw new EvenkeelError('day_open', text);
   }
 }

@@ -148,10 +148,10 @@ export function timeProblems(times: ConfigFields['consensus']): string[] {
     refusal,
     'a leader must send a heartbeat before its voters may vote for another',
   );
-  inOrder(refusal, cityMin, 'survivors would refuse each other');
-  inOrder(refusal, remoteMin, 'survivors would refuse each other');
-  inOrder(cityMin, cityMax, 'or all would start an election at once');
-  inOrder(remoteMin, remoteMax, 'or all would start an election at once');
+  inOrder(refusal, cityMin, 'surviving servers would refuse to vote for each other');
+  inOrder(refusal, remoteMin, 'surviving servers would refuse to vote for each other');
+  inOrder(cityMin, cityMax, 'otherwise all servers would start an election at once');
+  inOrder(remoteMin, remoteMax, 'otherwise all servers would start an election at once');
   inOrder(cityMax, remoteMin, 'zones of the leading city start elections first', true);
   for (const [field, value] of [heartbeat, refusal, cityMin, cityMax, remoteMin, remoteMax]) {
     if (value % tickMs === 0) continue;
@@ -181,7 +181,8 @@ function certNameProblems({ tls, servers, join }: ConfigFields): string[] {
   if (tls === undefined || join) return [];
   const names = servers.map((row) => certNameOf(row).toLowerCase());
   return repeated('servers', 'certName', names).map(
-    (problem) => `${problem}; give each server its own (without one it is the host of peerAddress)`,
+    (problem) =>
+      `${problem}; give each server its own certName (the default is the host of peerAddress)`,
   );
 }
 
@@ -238,7 +239,7 @@ function addressProblems(config: ConfigFields): string[] {
     .filter(({ address }) => !isLoopback(address))
     .map(
       ({ field, address }) =>
-        `${field}: ${address} is not this machine itself, and there is no TLS yet; allowNonLoopback allows it, or set tls`,
+        `${field}: ${address} is not a loopback address, and there is no TLS yet; set tls, or allow it with allowNonLoopback`,
     );
 }
 

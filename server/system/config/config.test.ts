@@ -193,11 +193,11 @@ describe('refused, naming the field:', () => {
     [{ zone: 'hz1' }, 'zone: hz1, but servers says that server 2 is in hz2'],
     [{ listen: 'localhost' }, 'listen: must be host:port'],
     [{ listen: '127.0.0.1:70000' }, 'listen: must be host:port'],
-    [{ listen: '0.0.0.0:7402' }, 'listen: 0.0.0.0:7402 is not this machine itself'],
-    [{ metricsListen: '0.0.0.0:7432' }, 'metricsListen: 0.0.0.0:7432 is not this machine itself'],
+    [{ listen: '0.0.0.0:7402' }, 'listen: 0.0.0.0:7402 is not a loopback address'],
+    [{ metricsListen: '0.0.0.0:7432' }, 'metricsListen: 0.0.0.0:7432 is not a loopback address'],
     [
       { peerListen: '127.0.0.1.evil.example:1' },
-      'peerListen: 127.0.0.1.evil.example:1 is not this',
+      'peerListen: 127.0.0.1.evil.example:1 is not a loopback address',
     ],
     [
       {
@@ -206,7 +206,7 @@ describe('refused, naming the field:', () => {
           { ...server(3, 'sh1'), peerAddress: '10.0.0.3:7413' },
         ],
       },
-      'servers.2.peerAddress: 10.0.0.3:7413 is not this machine itself',
+      'servers.2.peerAddress: 10.0.0.3:7413 is not a loopback address',
     ],
     [{ units: 0 }, 'units: Too small'],
     [{ units: 257 }, 'units: Too big'],

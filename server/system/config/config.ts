@@ -111,7 +111,7 @@ export function warningsOf(config: ServerConfig): string[] {
   if (config.audit.enabled && config.audit.secretFile === undefined) {
     warnings.push('audit: no secretFile, so there is no audit log');
   }
-  if (config.zones.length === 1) warnings.push('zones: only one, so its loss loses everything');
+  if (config.zones.length === 1) warnings.push('zones: only one, so losing it loses all data');
   return warnings;
 }
 

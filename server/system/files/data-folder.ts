@@ -246,7 +246,7 @@ export function lockFolder(path: string, file = LOCK_FILE, waitMs = 0): () => vo
   } catch (error) {
     const { code, message } = error as { code?: unknown; message: string };
     if (String(code).startsWith('SQLITE_BUSY')) {
-      const text = `data_folder_locked: ${path} is in use by another process; stop that one first, or use another folder`;
+      const text = `data_folder_locked: ${path} is in use by another process; stop that process first, or use another folder`;
       throw new EvenkeelError('data_folder_locked', text, { cause: error });
     }
     const text = `disk_failed: ${join(path, file)} can't be locked: ${message}; this process must be allowed to write in ${path}`;

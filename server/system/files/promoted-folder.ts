@@ -34,6 +34,6 @@ export function assertNotPromoted(dataDir: string, clusterId: string, configFile
   }
   const former = formerFolderOf(dataDir, clusterId);
   if (!existsSync(former)) return;
-  const text = `folder_promoted: ${dataDir} was promoted, and never runs in cluster ${clusterId} again; start it with 'evenkeel server --config ${configFile}' and the configuration that 'evenkeel promote' wrote, of which ${join(former, SUCCESSOR_CONFIG)} is a copy`;
+  const text = `folder_promoted: ${dataDir} was promoted, and never runs in cluster ${clusterId} again; start it with 'evenkeel server --config ${configFile}' and the configuration that 'evenkeel promote' wrote. A copy of that configuration is in ${join(former, SUCCESSOR_CONFIG)}`;
   throw new EvenkeelError('folder_promoted', text);
 }

@@ -50,7 +50,7 @@ export async function securePeer(
       return reach(connect(hostAndPort(address)), 'connect');
     }
     if (!isOtherProtocol) throw cause;
-    const text = `${address} does not use TLS 1.3 (${code}): give that server tls, or this one tls.plaintext 'all' until it has`;
+    const text = `${address} does not use TLS 1.3 (${code}): set tls on that server, or until then set tls.plaintext to 'all' on this server`;
     throw new WrongCallee(text, { cause });
   }
   const refusal = verify(socket, PeerCertificate.of(socket), certName, tls);

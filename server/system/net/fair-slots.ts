@@ -88,7 +88,7 @@ export class ConnectionQuotas {
     if (conns.has(conn)) return null;
     const connections = limit === 1 ? '1 connection' : `${limit} connections`;
     return overloaded(
-      `${name} is over its grant's limit of ${connections} to this server: use or close another one`,
+      `${name} is over its grant's limit of ${connections} to this server: reuse or close an existing connection`,
     );
   }
 }

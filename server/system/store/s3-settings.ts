@@ -96,7 +96,7 @@ function oneOf<T extends string>(name: string, value: string, allowed: readonly 
 }
 
 function readCas(file: string): Buffer {
-  const todo = 'let AWS_CA_BUNDLE or ca_bundle name a file of certificates in PEM';
+  const todo = 'set AWS_CA_BUNDLE or ca_bundle to a file of certificates in PEM';
   let bytes: Buffer;
   try {
     bytes = readFileSync(file);

@@ -43,7 +43,7 @@ export function badStore(text: string): EvenkeelError {
 }
 
 export function tooLarge(file: string, bytesMax: number): EvenkeelError {
-  const text = `backup_changed: ${file} has more than ${bytesMax} bytes, the limit for such a file; put the right one back`;
+  const text = `backup_changed: ${file} has more than ${bytesMax} bytes, the limit for such a file; put the original file back`;
   return new EvenkeelError('backup_changed', text);
 }
 

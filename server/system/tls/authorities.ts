@@ -64,7 +64,7 @@ export class TrustedCas {
  * certificate …".
  */
 export function untrustedProblem({ issuer }: X509Certificate, file: string): string {
-  return `is not signed by a CA in ${file} (it names ${quoted(issuer)} as its issuer): use one that is, followed by its chain, or add its CA there`;
+  return `is not signed by a CA in ${file} (it names ${quoted(issuer)} as its issuer): use a certificate that is signed by one of those CAs, followed by its chain, or add its CA to that file`;
 }
 
 function signerOf(

@@ -102,7 +102,7 @@ export function lostHostsProblem(next: X509Certificate, current: X509Certificate
     undefined;
   const lost = hostsOf(current).filter((host) => isCertName(host) && !covers(host));
   if (lost.length === 0) return null;
-  return `lacks ${quoted(lost.join(', '))}, which the one in use has, so clients that dial this would be locked out: issue one with all names, as 'evenkeel cert renew' does, or restart the server to drop them`;
+  return `lacks ${quoted(lost.join(', '))}, which the certificate in use has, so clients that connect by those names would be locked out: issue a certificate with all names, as 'evenkeel cert renew' does, or restart the server to drop them`;
 }
 
 /** Returns why a common name can't identify a client, or null if it can. */

@@ -24,11 +24,12 @@ export function clientNameOf(certificate: X509Certificate): ClientName {
     return checked('dn', lines.toReversed().join(','), 'subject');
   }
   const [uri, ...otherUris] = altNames(certificate, 'URI:');
-  if (otherUris.length > 0) return { problem: 'has several URIs: issue one with exactly one' };
+  if (otherUris.length > 0)
+    return { problem: 'has several URIs: issue a certificate with exactly one URI' };
   if (uri !== undefined) return checked('uri', uri, 'URI');
   const [host] = altNames(certificate, 'DNS:');
   if (host !== undefined) return checked('dns', host.toLowerCase(), 'first DNS name');
-  return { problem: 'has no common name, URI or DNS name: issue one with one of them' };
+  return { problem: 'has no common name, URI or DNS name: issue a certificate with one of them' };
 }
 
 function checked(prefix: string, text: string, field: string): ClientName {

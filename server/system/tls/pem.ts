@@ -11,7 +11,7 @@ export async function readCertificates(file: string): Promise<CertChain> {
   const text = await readText(file);
   const begun = text.match(/-----BEGIN/g)?.length ?? 0;
   if (begun > (text.match(/-----END [A-Z\d ]+-----/g)?.length ?? 0)) {
-    throw badCertificate(`${file} is only half written: write it whole`);
+    throw badCertificate(`${file} is only half written: write the complete file`);
   }
   const [first, ...others] = (text.match(CERTIFICATE) ?? []).map((block, i) => {
     try {
