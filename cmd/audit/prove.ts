@@ -52,9 +52,7 @@ export function register(audit: Command): void {
 }
 
 function withAt(command: Command): Command {
-  return withExport(
-    command.option('--at <point>', 'the epoch, day or time at which to prove it (default: now)'),
-  );
+  return withExport(command.option('--at <point>', 'an epoch, a day or a time (default: now)'));
 }
 
 function write(folder: string, flags: AtFlags, scope: BundleScope): Promise<void> {

@@ -26,10 +26,7 @@ export function register(audit: Command): void {
       "another auditor's checkpoint that the books must extend; unlike --since, it does not count as a point up to which you have audited; repeatable",
       addValue,
     )
-    .option(
-      '--strict',
-      'fail instead of warning if the bundle has data that its checkpoint does not cover',
-    )
+    .option('--strict', 'fail instead of warning if the checkpoint does not cover all the data')
     .option(
       '--expect <scope>',
       "the scope that the bundle must have, such as 'all' or 'ledger:978'; the bundle must also leave no gap after --since",
@@ -41,10 +38,7 @@ export function register(audit: Command): void {
     .option('--asked <time>', 'when you requested the bundle; a bundle from before that time fails')
     .option('--from <day>', 'the first business day, or the time, that the records must cover')
     .option('--to <day>', 'the last business day, or the time, at which balances are wanted')
-    .option(
-      '--csv <folder>',
-      'write working papers for the period from --from to --to into this new folder',
-    )
+    .option('--csv <folder>', 'write working papers (--from to --to) into this new folder')
     .option('--labels <file>', "with --csv: the names of accounts, as 'audit labels' printed them")
     .option(
       '--control-records',

@@ -40,9 +40,7 @@ export function register(program: Command): void {
     .requiredOption('--backup <place>', 'the backup, which must have a base at that cut')
     .addOption(policyOption())
     .addOption(identityOption())
-    .addOption(
-      new Option('--dry-run', 'only check, and print what would be deleted').conflicts('confirm'),
-    )
+    .addOption(new Option('--dry-run', 'only check, and show the plan').conflicts('confirm'))
     .option('--confirm <code>', 'delete the transfers; give the code that --dry-run printed')
     .option(
       '--ignore-feed <name>',

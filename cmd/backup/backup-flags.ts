@@ -23,10 +23,7 @@ set AWS_ENDPOINT_URL. Credentials come from AWS's usual sources, such as
 AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY.`;
 
 export const policyOption = () =>
-  new Option(
-    '--policy <file>',
-    "require signatures by the keys in this file, which 'audit policy' prints",
-  );
+  new Option('--policy <file>', "require signatures by these keys, as 'audit policy' prints them");
 
 export const toOption = (what: string) =>
   new Option(

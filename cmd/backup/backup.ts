@@ -64,10 +64,7 @@ export function register(program: Command): void {
     .addOption(new Option('--list', 'list the cuts and bases').conflicts(['verify', 'policy']))
     .optionsGroup('To verify the backup:')
     .option('--verify', 'check every file of the cuts and bases against the signed hashes')
-    .option(
-      '--deep',
-      'with --verify: also rebuild each base from the cuts, and compare it with the stored base',
-    )
+    .option('--deep', 'with --verify: also rebuild each base from the cuts, and compare the two')
     .addOption(toOption('with --verify: stop at'));
   withBases(command)
     .optionsGroup('For several modes:')
@@ -190,9 +187,7 @@ async function verify(place: string, flags: Flags): Promise<void> {
   const fromEpoch = chain.base?.epoch ?? 0;
   const { cluster: clusterId, epoch, time } = last.about;
   if (identities !== undefined && !encrypted)
-    console.error(
-      `${place} is not encrypted: anyone who can read its files can read all the books`,
-    );
+    console.error(`${place} is not encrypted: anyone with its files can read all the books`);
   const byPolicy = policy !== null;
   if (flags.json)
     console.log(

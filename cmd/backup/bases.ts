@@ -32,13 +32,8 @@ export function withBases(command: Command): Command {
   const only = (flags: string, description: string, ...others: string[]): Option =>
     new Option(flags, description).conflicts(['list', 'verify', 'maxRate', ...others]);
   return command
-    .optionsGroup('To make a base (a full backup):')
-    .addOption(
-      only(
-        '--base',
-        'make a base from the stored cuts, so that a restore can start from it; contacts no server',
-      ),
-    )
+    .optionsGroup('To make a base, a full backup from which a restore can start:')
+    .addOption(only('--base', 'make a base from the stored cuts; contacts no server'))
     .option(
       '--before <date>',
       'with --base: make the base at the last cut before this day or time, or at the cut with this epoch number (default: the newest)',

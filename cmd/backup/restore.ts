@@ -63,10 +63,7 @@ export function register(program: Command): void {
       `an administrator, as for 'init' (default: the former administrators, or else ${DEFAULT_ADMINISTRATOR})`,
       addAdminOrToken,
     )
-    .option(
-      '--config-dir <dir>',
-      `where each machine will have its configuration (default: ${CONFIG_DIR})`,
-    )
+    .option('--config-dir <dir>', `each machine's configuration folder (default: ${CONFIG_DIR})`)
     .option('--data-dir <dir>', `where each machine will keep its data (default: ${DATA_DIR})`);
   withServices(command).option('--json', 'print JSON').addHelpText('after', PLACE_HELP).action(run);
 }

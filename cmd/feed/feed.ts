@@ -45,10 +45,7 @@ export function register(program: Command): void {
       "the feed's name, which distinguishes feeds into the same target",
       'evenkeel',
     )
-    .option(
-      '--from <time>',
-      "for a new target: begin at this day or time, or 'now' (default: all events)",
-    )
+    .option('--from <time>', "begin a new target at this day or time, or 'now' (default: all)")
     .option(
       '--notes',
       "add the transfers' notes and their erasures; every later run into this target then needs --notes too",

@@ -62,11 +62,7 @@ const KINDS: readonly TargetKind[] = [
     // Don't match a bare word or `kafka//host`, which are more likely typos than folders.
     matches: /^(\.{0,2}\/|\.{1,2}$|[\w-]+\/(?!\/)[^@:]*$|s3:\/\/[^/@:]+(\/|$))/,
     addFlags: (command) =>
-      command.option(
-        '--gather <time>',
-        'how long to collect events, at most, before writing a Parquet file',
-        '5m',
-      ),
+      command.option('--gather <time>', 'how long events may wait for their Parquet file', '5m'),
     prepare: async (address, { gather }) =>
       (await import('../../tools/feed/parquet/target.ts')).parquetTarget(address, {
         gatherMs: parseGather(gather!),

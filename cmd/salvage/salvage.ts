@@ -62,10 +62,7 @@ export function register(program: Command): void {
   withConnection(
     asList(program.command('salvage <folders...>'))
       .option('--report <file>', "the report of 'evenkeel promote'; omit it for a diverged server")
-      .option(
-        '--book',
-        'book the missing accounts and transfers that were committed, with their original ids',
-      )
+      .option('--book', 'book the missing events that were committed, with their original ids')
       .option(
         '--include-logged',
         'without --report: also book events that are in the log but not known to be committed',

@@ -11,10 +11,7 @@ import { auditLocations } from '../local/cluster-folder.ts';
 export function openStoppedCluster(folder: string): OpenLogs {
   const places = auditLocations(folder);
   if (!places.some(({ dataDir }) => existsSync(storeFile(dataDir, EPOCHS_LOG))))
-    throw new EvenkeelError(
-      'no_audit_log',
-      `no_audit_log: no server in ${folder} has kept an audit log`,
-    );
+    throw new EvenkeelError('no_audit_log', `no_audit_log: no server in ${folder} has kept one`);
   try {
     return openLogs(places);
   } catch (cause) {

@@ -177,8 +177,6 @@ function endedEarly(path: string): EvenkeelError {
 }
 
 function unfit(what: string): EvenkeelError {
-  return new EvenkeelError(
-    'cut_unfit',
-    `cut_unfit: ${what}; use another server, one that runs the same release as this command`,
-  );
+  const text = `cut_unfit: ${what}; use another server, one that runs the same release as this command`;
+  return new EvenkeelError('cut_unfit', text);
 }

@@ -178,10 +178,7 @@ async function signedBy(
   try {
     await check(parsePolicy(stored));
   } catch (error) {
-    throw backupChanged(
-      `the signatures of ${name} are not valid: ${(error as Error).message}`,
-      error,
-    );
+    throw backupChanged(`${name} has invalid signatures: ${(error as Error).message}`, error);
   }
   if (trusted === null) return;
   await check(parsePolicy(trusted)).catch((error: unknown) => {

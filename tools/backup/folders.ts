@@ -159,9 +159,7 @@ export class CutFolders {
     const base = folders.find(({ isBase }) => isBase);
     throw cutShort(
       what,
-      base
-        ? `put the cut back, or start from a later base, without the records before that base: --from ${base.epoch}`
-        : PUT_BACK,
+      base ? `put it back, or skip the records before a base: --from ${base.epoch}` : PUT_BACK,
     );
   }
 }

@@ -44,8 +44,7 @@ export async function recipientsOf(given: readonly GivenKey[]): Promise<Recipien
   const keys = new Set<string>();
   for (const { key, source } of given) {
     if (/^AGE-SECRET-KEY-/i.test(key)) {
-      const todo =
-        "keep it away from the backup job, and give its public key, which 'age-keygen -y' prints";
+      const todo = "keep it away from the backup job, and give its public key ('age-keygen -y')";
       throw new Error(`${source} is a secret key; ${todo}`);
     }
     if (keys.has(key)) continue;
@@ -56,9 +55,7 @@ export async function recipientsOf(given: readonly GivenKey[]): Promise<Recipien
     keys.add(key);
   }
   if (new Set([...keys].map((key) => key.startsWith(POST_QUANTUM))).size > 1)
-    throw new Error(
-      'post-quantum and classic recipients cannot be mixed, because a classic key cancels the post-quantum protection; give one kind',
-    );
+    throw new Error('a classic recipient would defeat a post-quantum one; give only one kind');
   return { keys: [...keys], encrypt: (bytes) => encrypter.encrypt(bytes) };
 }
 

@@ -189,13 +189,10 @@ async function cosignNewest(
     save();
     return cosigned;
   }
-  throw new FailedError(
-    `${witness.url} answered 409 (conflict) with a different log size ${ATTEMPTS_MAX} times`,
-    {
-      code: 'witness_refused',
-      hint: 'run one job for each witness, and give all commands for it the same --state',
-    },
-  );
+  throw new FailedError(`${witness.url} answered 409 with another size ${ATTEMPTS_MAX} times`, {
+    code: 'witness_refused',
+    hint: 'run one job for each witness, and give all commands for it the same --state',
+  });
 }
 
 function dropUnusedFrontiers(state: WitnessState): void {

@@ -115,9 +115,7 @@ function bundleOf({ bundle, output }: Flags): RoundOptions['bundle'] {
   if (bundle === undefined || output === undefined)
     throw new MisuseError('--bundle and --output need each other');
   if ((resolve(output) + sep).startsWith(resolve(bundle) + sep))
-    throw new MisuseError(
-      '--output must be outside the bundle, because no files may be added to a bundle',
-    );
+    throw new MisuseError('--output must be outside the bundle, which allows no extra files');
   misuseOnError(`--output ${output}`, () => {
     accessSync(dirname(output), constants.W_OK);
     if (statSync(output, { throwIfNoEntry: false })?.isFile() === false)

@@ -81,8 +81,7 @@ export class NotesFolder {
       }
       yield STILL_SEARCHING;
     }
-    if (ids.size > 0)
-      throw new Error(`the log of unit ${logged.unit} is missing ${ids.size} holds`);
+    if (ids.size > 0) throw new Error(`the log of unit ${logged.unit} lacks ${ids.size} holds`);
     return found;
   }
 

@@ -68,9 +68,7 @@ export function requestOf(message: ExportRequest): BundleRequest {
   const { scope, from, to, since, notes, archived, frontiers } = message;
   const requested = scopeOf(scope);
   if (notes && !['all', 'ledger', 'account', 'transfer'].includes(requested.kind)) {
-    throw invalid(
-      `notes: a bundle of the scope ${requested.kind} has no transfers; request it without notes`,
-    );
+    throw invalid(`notes: a bundle of the scope ${requested.kind} has no transfers; omit notes`);
   }
   if (archived.length > (requested.kind === 'transfer' ? 2 : 0))
     throw invalid('archived: only the scope transfer takes entries, and at most 2');

@@ -29,13 +29,7 @@ describe('a bundle that arrives in chunks', () => {
   it.each<[string, RegExp, ...(string | Error)[]]>([
     ['breaks off', /connection lost/, 'a', 'unit-1/b', new Error('connection lost')],
     ['ends too early', /before MANIFEST/, 'a', 'unit-1/b'],
-    [
-      'reaches for files beside it',
-      /is not a valid file name in a bundle/,
-      'a',
-      'unit-1/b',
-      '../policy.txt',
-    ],
+    ['reaches for files beside it', /not a valid file name/, 'a', 'unit-1/b', '../policy.txt'],
     ['reaches for others', /is not a valid file name in a bundle/, 'a', '/etc/passwd'],
     ['hides a file', /is not a valid file name in a bundle/, 'a', 'unit-1/..'],
   ])('leaves nothing if it %s', async (name, reason, ...paths) => {

@@ -39,10 +39,7 @@ export async function copyBase(
   const { onProgress, onWarning } = options;
   if (base === null) {
     const what = `the newest cut in ${chain.backup.store.name} has no horizon, or the base at its horizon is missing`;
-    throw noBase(
-      what,
-      'name a base with --from. A cluster that has archived nothing needs no base',
-    );
+    throw noBase(what, 'name a base with --from. A cluster that has archived nothing needs none');
   }
   const { before, readers } = await lastCut(store, recipients?.keys ?? []);
   if (before !== null && before.cluster !== '')

@@ -88,10 +88,7 @@ export async function foldersBefore(chain: BackupChain, onProgress: OnProgress):
   const horizon = last.about.registry.horizon?.epoch;
   if (horizon !== undefined && horizon < base.epoch) {
     const what = `the cluster has archived only up to epoch ${horizon}, and needs the cuts from there on`;
-    throw noBase(
-      what,
-      `give ${horizon} to --forget-before, or first archive up to this base and run a backup`,
-    );
+    throw noBase(what, `give epoch ${horizon}, or first archive up to this base and back up`);
   }
   await checkBase(chain, base, onProgress);
   const older = backup.folders.all.filter(
@@ -128,10 +125,7 @@ async function remake(chain: BackupChain, base: BaseBackup, onProgress: OnProgre
       }
       for await (const one of base.filesOf(unit)) stored.add(chunksIn(one));
       if (made.finish() === stored.finish()) continue;
-      throw baseDiffers(
-        base.cut.folder,
-        `unit ${unit} differs from the result of replaying its records`,
-      );
+      throw baseDiffers(base.cut.folder, `unit ${unit} differs from a replay of its records`);
     }
   });
 }

@@ -130,9 +130,7 @@ function checkedTopic(topic: string): string {
     );
   }
   if (topic.endsWith(CURSORS_ENDING)) {
-    refuseAddress(
-      `the topic "${topic}" ends in ${CURSORS_ENDING}, an ending that is reserved for the topics of cursors`,
-    );
+    refuseAddress(`the topic "${topic}" ends in ${CURSORS_ENDING}, which is reserved for cursors`);
   }
   return topic;
 }
