@@ -75,7 +75,7 @@ const HINTS: Readonly<Record<string, string>> = {
   overloaded: 'try again later, or with a longer --wait',
   outcome_unknown: 'check whether it took effect before you repeat it',
   unimplemented:
-    'check that the address is that of an Evenkeel server, and upgrade it if it is old',
+    'check that the address belongs to an Evenkeel server, and upgrade that server if it is old',
   internal_error: 'this should not happen: please report it, with the text above',
   ENOENT: 'check the path',
   EACCES: 'check the permissions, or run the command as another user',

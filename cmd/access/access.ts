@@ -28,7 +28,7 @@ export function register(program: Command): void {
       .option('--keep-local', "grant all roles to plaintext callers on the servers' own machines")
       .option(
         '--four-eyes',
-        'require a second person for changes of grants, servers, replicas and audit keys; cannot be undone',
+        'require a second person to approve changes of grants, servers, replicas and audit keys; cannot be undone',
       ),
   ).action((flags: EnableFlags) => withClient(flags, (client) => enable(client, flags)));
   approveAndReject(access);

@@ -27,7 +27,7 @@ export function parseGrant(name: string, roleText: string, flags: GrantFlags): N
     throw new MisuseError(`'${roleText}' is not a role: use one of ${ROLES.join(', ')}`);
   if (flags.ledger !== undefined && !hasScope(role)) {
     throw new MisuseError(
-      `--ledger does not apply to the role ${role}, which holds in all ledgers`,
+      `--ledger does not apply to the role ${role}, which always covers all ledgers`,
     );
   }
   if (flags.codes !== undefined && !hasCodes(role)) {

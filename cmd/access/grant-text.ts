@@ -76,7 +76,7 @@ function otherAdministratorLines({
       .map((name) => `${name} is administrator by the configuration of server ${serverId}`),
     ...ignoredNames.map(
       (name) =>
-        `the configuration of server ${serverId} names ${name}, who is no longer administrator by it`,
+        `the configuration of server ${serverId} names ${name}, who is no longer administrator despite that setting`,
     ),
   ]);
 }

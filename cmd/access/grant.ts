@@ -17,7 +17,7 @@ const PURPOSES: Readonly<Record<Role, string>> = {
   operator: 'change servers, zones, units and ledgers; cannot book',
   auditor: 'export and back up all books, and read the access log',
   administrator: 'grant and revoke roles, change the audit keys, and archive; cannot book',
-  lender: 'keep accounts, deposits and loans through the service Bank; cannot book directly',
+  lender: 'manage accounts, deposits and loans through the service Bank; cannot book directly',
   compliance: 'set and lift blocks, and erase notes; cannot move money',
   overdrawer: 'debit an account past its limit; this needs the role writer too',
   onboarder: "open customers' current accounts through the service Bank, and nothing else",
@@ -47,12 +47,12 @@ export function register(access: Command): void {
       .option('--connections <n>', 'connection limit, on each server')
       .option(
         '--logged',
-        'log its transfers and reads, and refuse them while the access log has no space',
+        "record the caller's transfers and reads in the access log, and refuse them while that log has no space",
       )
       .addOption(
         new Option(
           '--unlogged',
-          'log only its decisions on loans, for a busy service (default for a new grant to a token or group: log transfers and reads while there is space)',
+          "for a busy service: record only the caller's decisions on loans in the access log. Without --logged or --unlogged, a new grant to a token or group records transfers and reads while the log has space",
         ).conflicts('logged'),
       ),
   ).action(grant);
@@ -72,7 +72,7 @@ function grant(name: string, roles: string, flags: Flags): Promise<void> {
   return withClient(flags, async (client) => {
     if (wanted.length > 1 && (await client.grants()).fourEyes)
       throw new MisuseError(
-        'under four eyes each role is approved by itself: give one role at a time',
+        'under four eyes each role needs its own approval: give one role at a time',
       );
     const existing = await client.ledgers();
     const ledgers = grantLedgers(flags, existing);
@@ -91,7 +91,7 @@ function grant(name: string, roles: string, flags: Flags): Promise<void> {
  */
 function explainOldServer(error: unknown): never {
   if (!(error instanceof Error) || !/role: \d+ is not known/.test(error.message)) throw error;
-  throw new FailedError('role: the server is too old for it; upgrade all servers first', {
+  throw new FailedError('role: the server is too old for this role; upgrade all servers first', {
     code: 'release_too_old',
     cause: error,
   });

@@ -64,6 +64,6 @@ export function listedServers(
     else errors.push(`${result.address}: ${result.error}`);
   }
   if (members.size > 0) return [...members].sort(([a], [b]) => a - b);
-  const hint = '--data reads the folders of servers that do not run';
+  const hint = 'to read the logs of stopped servers, give their data folders with --data';
   throw new FailedError(escaped(errors.join('; ')), { code: 'unavailable', hint });
 }

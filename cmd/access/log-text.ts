@@ -41,8 +41,8 @@ export function verdictText({ chains, unread, withoutLog, notAsked }: AccessLogV
   return [
     table([['server', 'chain', 'has', 'noted by no other server'], ...rows]),
     '',
-    ...withoutLog.map((server) => `server ${server} is of a release that keeps no access log`),
-    ...notAsked.map((server) => `server ${server} was noted by others, but its log was not given`),
+    ...withoutLog.map((server) => `server ${server} runs a release that keeps no access log`),
+    ...notAsked.map((server) => `server ${server} was noted by peers, but its log was not given`),
     ...unread.map(({ server, error }) => unreadText(server, error)),
     ...findings,
     conclusion(findings.length, unread.length),

@@ -41,7 +41,7 @@ export function register(access: Command): void {
     .option('--who <names...>', 'only calls by these callers, such as cert:cards')
     .option('--transfer <id>', 'only calls that sent this transfer')
     .option('--account <id>', 'only calls that read this account, or gave an order for it')
-    .option('--customer <number>', "the same for a bank's customer, with all their accounts")
+    .option('--customer <number>', "like --account, for a bank's customer and all their accounts")
     .option('--backup <place>', "also read the logs that 'backup --access-log' has archived there")
     .addOption(identityOption())
     .addOption(

@@ -105,7 +105,7 @@ it('keeps files in their folder and within the time of their CA', async () => {
 it.each([
   [['ca'], /never replaced/],
   [['client', 'cards'], /--force replaces/],
-  [['client', 'CA', '--force'], /take another/],
+  [['client', 'CA', '--force'], /choose another name/],
   [['client', '*'], /wildcard/],
   [['client', 'x'.repeat(65)], /1 to 64/],
   [['client', 'a', '--days', '0'], /--days/],

@@ -8,12 +8,12 @@ import { showCert } from './show.ts';
 export function register(program: Command): void {
   const cert = program.command('cert');
   withFiles(cert.command('ca'), CA_DAYS)
-    .option('--name <text>', 'its common name; by default "Evenkeel CA" and some random digits')
+    .option('--name <text>', 'the common name; by default "Evenkeel CA" and some random digits')
     .action(makeCa);
   withCa(cert.command('server <name>'))
     .option(
       '--host <name>',
-      'another DNS name or IP address by which clients reach it; repeatable',
+      'another DNS name or IP address by which clients reach the server; repeatable',
       addValue,
       [],
     )
@@ -27,17 +27,17 @@ export function register(program: Command): void {
       addValue,
       [],
     )
-    .option('--days <n>', 'how long they are valid', `${LEAF_DAYS}`)
+    .option('--days <n>', 'how long the new certificates are valid', `${LEAF_DAYS}`)
     .option(
       '--ca-dir <folder>',
       'where ca.crt and ca.key are; by default beside the file, or in ../certs or ../../certs',
     )
-    .option('--json', 'print a line of JSON for each')
+    .option('--json', 'print a line of JSON for each certificate')
     .action(renew);
   cert
     .command('show <file>')
-    .option('--ca <file>', 'also check that the first one leads to a CA of this file')
-    .option('--key <file>', 'also check that this is its key')
+    .option('--ca <file>', 'also check that the first certificate chains to a CA in this file')
+    .option('--key <file>', 'also check that this private key matches the certificate')
     .option('--json', 'print JSON')
     .action(showCert);
 }
@@ -45,12 +45,12 @@ export function register(program: Command): void {
 function withFiles(command: Command, days: number): Command {
   return command
     .option('--dir <folder>', 'where the files are written', 'certs')
-    .option('--days <n>', 'how long it is valid', `${days}`)
+    .option('--days <n>', 'how long the certificate is valid', `${days}`)
     .option('--json', 'print JSON');
 }
 
 function withCa(command: Command): Command {
   return withFiles(command, LEAF_DAYS)
     .option('--ca-dir <folder>', 'where ca.crt and ca.key are; by default --dir')
-    .option('--force', 'replace the files if they are there');
+    .option('--force', 'overwrite existing files');
 }

@@ -101,7 +101,7 @@ export async function renew(
       const ca = await readCa(flags.caDir ?? caFolderNear(certFile));
       if (flags.caDir === undefined && !old.verify(ca.chain[0].publicKey))
         throw new MisuseError(
-          `${certFile} is of another CA: name the one to sign it with --ca-dir`,
+          `${certFile} was signed by another CA: give the folder of the CA that should sign it with --ca-dir`,
         );
       const subject = {
         commonNames: commonNamesOf(old),
@@ -115,7 +115,7 @@ export async function renew(
       });
       if (!isDeepStrictEqual(clientNameOf(pair.chain[0]), clientNameOf(old)))
         throw new MisuseError(
-          `${certFile} has a name that only its own CA can issue: renew it there`,
+          `${certFile} has a name that this command cannot reproduce: renew it with the CA that issued it`,
         );
       return [{ pair, files }];
     }),
@@ -140,7 +140,7 @@ async function makeSigned(
   issue: (ca: CertPair, validity: Validity) => CertPair,
 ): Promise<void> {
   if (name.toLowerCase() === 'ca')
-    throw new MisuseError('the files of the CA have the name ca: take another');
+    throw new MisuseError('the name ca is reserved for the files of the CA: choose another name');
   const { fromMs, untilMs } = validityOf(flags);
   const files = filesOf(flags.dir, name);
   if (flags.force !== true) checkAbsent(files, '--force replaces it');
@@ -159,7 +159,7 @@ async function readCa(folder: string): Promise<CertPair> {
   const ca = await asMisuse(() => readPair(certFile, keyFile));
   const problem = ca.chain[0].ca
     ? timeProblem(ca.chain, Date.now())
-    : 'is not a CA: give the certificate of one';
+    : 'is not a CA: give the certificate of a CA';
   if (problem !== null) throw new MisuseError(`${certFile}: the certificate ${problem}`);
   return ca;
 }

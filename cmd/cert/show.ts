@@ -92,7 +92,8 @@ function describe(summary: ReturnType<typeof summaryOf>): string {
     subject: summary.subject,
     names: summary.names.join(', ') || 'none',
     'good for':
-      summary.goodFor.join(', ') || 'nothing here: docs/reference/access.md says what it needs',
+      summary.goodFor.join(', ') ||
+      'nothing in Evenkeel: docs/reference/access.md says what a certificate needs',
     ...(summary.caller !== null && { 'as a client': summary.caller }),
     issuer: summary.issuer,
     valid: `${summary.validFrom} to ${summary.validUntil}`,

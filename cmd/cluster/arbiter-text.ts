@@ -36,7 +36,7 @@ export function arbiterText(report: ArbiterReport): string {
   const meanings: Readonly<Record<string, string>> = {
     both: `server ${far} has every commit`,
     alone: `${city} may commit without the far server`,
-    promoted: `server ${far} goes on as a new cluster; 'evenkeel promote' there finishes that`,
+    promoted: `server ${far} goes on as a new cluster; to finish the promotion, run 'evenkeel promote' on that server`,
   };
   const says = state === '' ? 'no record yet' : `${state} (record ${record}): ${meanings[state]}`;
   const failing = silent.length === 0 ? '' : 'failing (see arbiter_silent); last read: ';
@@ -44,7 +44,7 @@ export function arbiterText(report: ArbiterReport): string {
 }
 
 export function arbiterWarnings({ state, city, silent }: ArbiterReport): string[] {
-  const atRisk = `until the arbiter says both, the loss of ${city} may lose acknowledged writes`;
+  const atRisk = `until the arbiter says both (the far server has every commit), the loss of ${city} may lose acknowledged writes`;
   return [
     ...(state === 'alone' || state === '' ? [atRisk] : []),
     ...silent.map(

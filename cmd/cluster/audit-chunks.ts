@@ -64,7 +64,7 @@ async function* streamChunks(
       try {
         return await withRedirects(address, async (at) => {
           if (lost.has(at) && tried < addresses.length)
-            throw new CallError(at, unavailable('the server was lost before'));
+            throw new CallError(at, unavailable('the server failed during an earlier attempt'));
           const chunks = open(calls, at, signal);
           return { at, first: await chunks.next(), chunks };
         });

@@ -17,7 +17,7 @@ export function withCredentials(command: Command): Command {
   return command
     .option('--tls-ca <file>', 'use TLS, and trust servers signed by the CAs in this file')
     .option('--tls-cert <file>', 'your client certificate')
-    .option('--tls-key <file>', 'its private key (default: read from the certificate file)')
+    .option('--tls-key <file>', 'your private key (default: read from the certificate file)')
     .option(
       '--tls-server-name <name>',
       'the name to expect in server certificates (default: the host of the address)',
@@ -66,6 +66,6 @@ function readToken(file: string): string {
   const text = readTextFile(file).trim();
   if (/^[\w.~+/=-]+$/.test(text)) return text;
   throw new Error(
-    `${file} must hold one token and nothing else, and be a file that can be read again`,
+    `${file} must hold one token and nothing else, and be a file that can be read again, not a pipe`,
   );
 }

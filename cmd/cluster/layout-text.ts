@@ -115,7 +115,7 @@ function cityWarnings(registry: Topology, placed: readonly UnitPlacement[]): str
   const narrow = placed.filter(({ goal }) => citiesOf(goal).length < 3).map(({ id }) => id);
   if (narrow.length === 0) return [];
   return [
-    `unit ${narrow.join(', ')}: the replicas are in only two cities, and the loss of one may stop them; see 'evenkeel unit place' and 'evenkeel unit balance'`,
+    `unit ${narrow.join(', ')}: the replicas are in only two cities, so the loss of one city may stop these units; see 'evenkeel unit place' and 'evenkeel unit balance'`,
   ];
 }
 
@@ -133,6 +133,6 @@ function replicaWarnings(views: readonly Topology[], placed: readonly UnitPlacem
   );
   if (few.length === 0) return [];
   return [
-    `unit ${few.map(({ id }) => id).join(', ')}: fewer than ${copies} replicas answer; bring the servers back, or add others and remove these`,
+    `unit ${few.map(({ id }) => id).join(', ')}: fewer than ${copies} replicas answer; bring the servers back, or add new servers and remove the lost servers`,
   ];
 }

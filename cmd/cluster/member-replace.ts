@@ -37,13 +37,16 @@ export function register(member: Command): void {
       )
       .option(
         '--start <command>',
-        'a shell command that starts the server; it is run at the right moment',
+        'a shell command that starts the server; it runs once the configuration is rewritten',
       )
       .option(
         '--data-deleted',
         'confirm that you have deleted the data folder, if it is on another machine',
       )
-      .option('--keep-data', "move the server's data into a subfolder, for 'evenkeel salvage'"),
+      .option(
+        '--keep-data',
+        "if the folder still has data, as after diverged histories: move the data into a subfolder, for 'evenkeel salvage'",
+      ),
     'the new server has all its replicas',
     MOVE_TIMEOUT_SECONDS,
   ).action(run);
@@ -81,7 +84,7 @@ function othersOf({ server, servers }: ServerConfig, flags: Flags): string[] {
   const others = addressesOf(flags, process.env, configured).filter((address) => address !== self);
   if (others.length > 0) return others;
   throw new FailedError(
-    `last_voter: no server but ${self} is named; give --servers, or restore a backup if there is no other`,
+    `last_voter: the only known address is ${self}, the server to be replaced; name the other servers with --servers, or restore a backup if the cluster has no other server`,
   );
 }
 
@@ -107,7 +110,7 @@ async function replace(
       probe: async (address) => topologiesOf([await queryServer(address, flags)])[0] ?? null,
     });
     progress.done();
-    if (flags.start === undefined) progress.note(`start server ${id} now, unless it runs`);
+    if (flags.start === undefined) progress.note(`start server ${id} now, unless it is running`);
     else await runStartCommand(flags.start);
     return id;
   } finally {

@@ -32,7 +32,7 @@ export function register(member: Command): void {
       .command('set-address <id> <host>')
       .requiredOption(
         '--config <files...>',
-        "the server's configuration file and any others, which this command rewrites",
+        "configuration files to rewrite: this server's file, and optionally the files of other servers",
       )
       .option(
         '--start <command>',
@@ -90,7 +90,7 @@ async function run(idText: string, hostText: string, flags: Flags): Promise<void
         return 'some servers have not learned its address yet';
       return unitsLeft(
         state,
-        'without it',
+        'have not caught up on it',
         ({ holders, caughtUp }) => holders.includes(id) && !caughtUp.includes(id),
       );
     });

@@ -39,7 +39,7 @@ export function register(program: Command): void {
       .requiredOption('--peer-address <host:port>', 'the address for other servers')
       .option(
         '--cert-name <name>',
-        'the name in its certificate (default: the host of --peer-address)',
+        'the name in the certificate of the new server (default: the host of --peer-address)',
       ),
     UNTIL,
     MOVE_TIMEOUT_SECONDS,
@@ -113,7 +113,7 @@ export async function awaitRemoval(
 ): Promise<string> {
   const who = `server ${ids.join(', ')}`;
   const last = await watchCluster(client, flags, `${who} leaves`, (state) =>
-    unitsLeft(state, 'still have it, or lack its replacement', (unit) => {
+    unitsLeft(state, 'still use it, or wait for its replacement', (unit) => {
       const { latest, holders, isPlaced } = unit;
       if (latest === undefined || (isPlaced && !isSettledIn(state, unit))) return true;
       const named = [...latest.voters, ...latest.learners, ...(isPlaced ? holders : [])];

@@ -19,7 +19,7 @@ export async function checkAllKnowCertNames(
   const old = topologiesOf(answers).find((topology) => !Object.hasOwn(topology, 'program'));
   if (old === undefined) return;
   throw new FailedError(
-    `release_too_old: server ${old.serverId} knows no --cert-name: upgrade it first`,
+    `release_too_old: server ${old.serverId} does not support --cert-name: upgrade it first`,
   );
 }
 
@@ -36,7 +36,7 @@ export function unitsBehind(state: PollState, id: number): string {
   const getsNone = state.units.every(({ holders }) => !holders.includes(id));
   if (getsNone && (view === undefined || view.registryLeaderServerId === 0 || !knows(view)))
     return 'it has not heard from the cluster yet: check that it is running at these addresses';
-  return unitsLeft(state, 'without it', (unit) => {
+  return unitsLeft(state, 'have not caught up on it', (unit) => {
     const { latest, holders, caughtUp, isPlaced } = unit;
     if (isPlaced)
       return holders.includes(id) && !(caughtUp.includes(id) && isSettledIn(state, unit));
@@ -60,10 +60,10 @@ export function replicaSummary(
   const followsText =
     standsByIn === 0
       ? ''
-      : `; in ${standsByIn} units it follows without a vote, which it takes over when another server of its zone is removed or away`;
+      : `; in ${standsByIn} units it follows without a vote, and gets the vote when another server of its zone is removed or away`;
   const missingText =
     missing === 0
       ? ''
-      : `; it holds ${units.length - missing} of ${units.length} units, and 'evenkeel unit balance --apply' gives it its share`;
+      : `; it holds ${units.length - missing} of ${units.length} units, and 'evenkeel unit balance --apply' moves its share of the replicas to it`;
   return { facts: { voting: missing < units.length, standsByIn }, text: followsText + missingText };
 }

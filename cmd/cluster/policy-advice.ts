@@ -3,4 +3,4 @@
  * can't take the new keys from the cluster, because it would then trust whatever an intruder sends.
  */
 export const NEW_POLICY_ADVICE =
-  "the signing keys have changed: give what 'evenkeel audit policy' prints to the backup job, which fails without it, and to auditors and witnesses";
+  "the signing keys have changed: run 'evenkeel audit policy', and give the new policy to the backup job, auditors and witnesses. The backup job fails until it has the new policy";

@@ -8,6 +8,6 @@ export async function runStartCommand(line: string): Promise<void> {
   const [code, signal] = (await once(child, 'exit')) as [number | null, string | null];
   if (code === 0) return;
   throw new FailedError(
-    `start_failed: '${line}' has exited with ${code ?? signal}; correct that, and run this again`,
+    `start_failed: '${line}' has exited with ${code ?? signal}; fix the cause, and run this command again`,
   );
 }

@@ -10,12 +10,12 @@ it.each([
   [
     'whom it waits for',
     { ...AT, leaderServerId: 0 },
-    /waits for a leader that holds all up to 150$/,
+    /waits for a leader that has all entries up to 150$/,
   ],
   [
     'that it votes for none',
     { ...AT, leaderServerId: 0, heldIndex: 0 },
-    /waits for a leader, and votes for none/,
+    /waits for a leader, and does not vote/,
   ],
   ['that it is the registry', { ...AT, unitId: 0 }, /entries of the registry after 120/],
 ])('a replica with a corrupt log says %s', (_, recovery, text) => {
@@ -41,7 +41,7 @@ it("the ledger's time is reported once it is further ahead than normal clock ske
   });
   expect(aheadText([server(1, 0, 900), server(2, 0, 0)])).toBe(null);
   expect(aheadText([server(1, 0, 86_000_000), server(2, 1, 86_000_900)])).toMatch(
-    /most in unit 2: by 23 h of server 2's/,
+    /most in unit 2: by 23 h on server 2;/,
   );
 });
 

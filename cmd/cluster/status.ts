@@ -46,7 +46,7 @@ const AHEAD_MS_MIN = 1_000;
 const EXIT_CODES = `
 Exit codes:
   0  every server answers, and every unit can book; through a forwarded port, it
-     is enough that the server there hears the others
+     is enough that the server behind that port hears the other servers
   1  a server does not answer, is partitioned from others, or refuses another;
      a unit has no leader, no majority or no free disk space; a replica differs
      from its leader; an audit log has stopped; or a certificate has expired
@@ -198,7 +198,7 @@ function unreachedTexts(results: readonly TopologyResult[]): string[] {
   if (isForwarded(results)) return [];
   return unreachedServers(results).map(
     ({ serverId, address, heardBy }) =>
-      `server ${heardBy.join(', ')} heard server ${serverId} within the last 10 s: unless it has just stopped, it is up, but clients can't use ${address}; check its firewall and its certificate`,
+      `server ${heardBy.join(', ')} heard server ${serverId} within the last 10 s, but clients can't use ${address}: check the firewall and the certificate of server ${serverId}, unless it has just stopped`,
   );
 }
 
@@ -213,7 +213,7 @@ function promotionLines(views: readonly Topology[], isThroughForward: boolean): 
   const formers = predecessorsOf(views).map(({ clusterId, resendFrom, isLossless }) => {
     const loss = isLossless
       ? 'nothing acknowledged was lost'
-      : `programs must send again what it answered from ${timeText(BigInt(resendFrom))} on`;
+      : `programs must send again what that cluster answered from ${timeText(BigInt(resendFrom))} on`;
     return `successor of cluster ${clusterId}: ${loss}`;
   });
   return [isPromotable || serverId === null ? line : coloured('yellow', line), ...formers];
@@ -255,7 +255,7 @@ function partitionTexts(servers: readonly Topology[]): string[] {
  */
 function clockDisputeText(clockErrorMs: number): string {
   const side = clockErrorMs > 0 ? 'ahead of' : 'behind';
-  return `has a clock that is ${ageText(Math.abs(clockErrorMs))} ${side} the median of the servers that are up: find the wrong clock and correct it; until then the ledger goes by the time that a majority has reached`;
+  return `has a clock that is ${ageText(Math.abs(clockErrorMs))} ${side} the median of the servers that are up: find the wrong clock and correct it; until then the ledger uses the latest time that a majority of the clocks has reached`;
 }
 
 /**
@@ -270,7 +270,7 @@ export function aheadText(servers: readonly Pick<Topology, 'serverId' | 'units'>
     .toSorted((a, b) => b.timeAheadMs - a.timeAheadMs);
   if (most === undefined || most.timeAheadMs < AHEAD_MS_MIN) return null;
   const { serverId, id, timeAheadMs } = most;
-  return `the ledger's time is ahead of the clocks, most in unit ${id}: by ${ageText(timeAheadMs)} of server ${serverId}'s; until the clocks catch up, transfers get timestamps in the future, and holds expire late`;
+  return `the ledger's time is ahead of the clocks, most in unit ${id}: by ${ageText(timeAheadMs)} on server ${serverId}; until the clocks catch up, transfers get timestamps in the future, and holds expire late`;
 }
 
 /**
@@ -304,7 +304,7 @@ function snapshotTexts({ serverId, units }: Topology): string[] {
 function corruptionText(server: number, { id, corruption, snapshot }: TopologyUnit): string {
   const todo = snapshot
     ? 'check its disk'
-    : 'to fetch them again it needs another server with sound books that can lead the unit, and free disk space of their size';
+    : 'to fetch them again it needs another server that has intact books and can lead the unit, and as much free disk space as the books take';
   return `server ${server} has corrupt books of unit ${id} (${corruption}): ${todo}`;
 }
 
@@ -312,7 +312,7 @@ function differenceText(
   server: number,
   { id, differsIndex, leaderServerId }: TopologyUnit,
 ): string {
-  return `server ${server} and the leader of unit ${id}, server ${leaderServerId} by now, have had different books since entry ${differsIndex}: run 'evenkeel verify-books' on all replicas`;
+  return `server ${server} and the leader of unit ${id} (now server ${leaderServerId}) have had different books since entry ${differsIndex}: run 'evenkeel verify-books' on all replicas`;
 }
 
 export function auditText({ log, unsignedMs, error }: TopologyAuditTrouble): string {
@@ -328,14 +328,14 @@ export function auditText({ log, unsignedMs, error }: TopologyAuditTrouble): str
 export function recoveryText(recovery: TopologyRecovery): string {
   const { unitId, lastIndex, heldIndex, goalIndex, leaderServerId } = recovery;
   const what = unitId === 0 ? 'the registry' : `unit ${unitId}`;
-  const lacks = `lacks entries of ${what} after ${lastIndex}, because its log is corrupt`;
+  const lacks = `is missing entries of ${what} after ${lastIndex}, because its log is corrupt`;
   if (leaderServerId !== 0) {
     const goal = goalIndex === 0 ? '' : ` up to ${goalIndex}`;
     return `${lacks}; gets them from server ${leaderServerId}${goal}`;
   }
   if (heldIndex === 0)
-    return `${lacks}; waits for a leader, and votes for none: how far its log went is not known`;
-  return `${lacks}; waits for a leader that holds all up to ${heldIndex}`;
+    return `${lacks}; waits for a leader, and does not vote, because it does not know how long its log was`;
+  return `${lacks}; waits for a leader that has all entries up to ${heldIndex}`;
 }
 
 /** Returns, by unit id, the highest commit index that any server reports. */

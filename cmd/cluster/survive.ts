@@ -31,7 +31,7 @@ export function register(program: Command): void {
       .addArgument(loss.choices(['zone', 'city']))
       .option(
         '--arbiter <url>',
-        'with city: a bucket that decides which of two cities goes on alone, as s3://BUCKET/PREFIX',
+        "with 'survive city': a bucket, as s3://BUCKET/PREFIX, that decides which of two cities continues alone when they lose contact",
       ),
     'all units have switched',
     MOVE_TIMEOUT_SECONDS,
@@ -107,7 +107,9 @@ export function awaitRule(
 function arbiterLeft({ registry: { arbiter } }: PollState): string {
   if (arbiter?.isChanging) return 'the former arbiter is being dropped';
   if (arbiter === undefined || arbiter.state === 'both') return '';
-  return arbiter.problem === '' ? 'the arbiter has yet to say both' : 'the arbiter does not answer';
+  return arbiter.problem === ''
+    ? 'the arbiter has not yet recorded that the far server has every commit'
+    : 'the arbiter does not answer';
 }
 
 function show(views: readonly Topology[], flags: ChangeFlags, more = {}): void {

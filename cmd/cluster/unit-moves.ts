@@ -45,14 +45,14 @@ export function registerMoves(unit: Command): void {
       .requiredOption('--from <server>', 'the server that gives up its replica')
       .requiredOption(
         '--to <server>',
-        'the server that takes over the replica, and the leadership if it had that',
+        'the server that takes over the replica; it also becomes the leader if --from was the leader',
       ),
   ).action(move);
   moving(
     unit
       .command('place <unit>')
-      .option('--zones <list>', 'the zones that may hold it, separated by commas')
-      .addOption(new Option('--anywhere', 'lift the limit').conflicts('zones')),
+      .option('--zones <list>', 'the zones that may hold the unit, separated by commas')
+      .addOption(new Option('--anywhere', 'allow the unit in any zone').conflicts('zones')),
   ).action(place);
   moving(
     unit
@@ -83,7 +83,7 @@ function move(unitText: string, flags: MoveFlags): Promise<void> {
 function place(unitText: string, flags: PlaceFlags): Promise<void> {
   const unitId = parseWhole('unit', unitText, UNIT_MAX, 1);
   if (flags.zones === undefined && flags.anywhere !== true)
-    throw new MisuseError('give --zones, or --anywhere to lift the limit');
+    throw new MisuseError('give --zones, or --anywhere to allow the unit in any zone');
   const zones = flags.zones?.split(',').map((zone) => zone.trim()) ?? [];
   if (zones.includes(''))
     throw new MisuseError(`--zones takes names such as hz1,hz2,sh1, got '${flags.zones}'`);

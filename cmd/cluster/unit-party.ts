@@ -8,7 +8,7 @@ const NUMBER_MAX = 2 ** 48 - 1;
 /** The option with which the bank's commands open a customer in a chosen unit. */
 export const UNIT_OPTION = [
   '--unit <n>',
-  'open the customer in this unit; later commands need the printed party, not your number',
+  'open the customer in this unit; later commands must name the customer by the party that this command prints, not by your own number',
 ] as const;
 
 /**

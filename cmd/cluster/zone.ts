@@ -17,7 +17,7 @@ import { handOversLeft, leadersDueIn, unitsLedIn, zoneServers } from './zone-lea
 
 const TIMEOUT_SECONDS = '600';
 const MOVED = 'the leaders have moved';
-const WEIGHT = `its share of the leaders, 0 to ${LEADER_WEIGHT_MAX}; with 0 it leads only when it must`;
+const WEIGHT = `the zone's share of the leaders, 0 to ${LEADER_WEIGHT_MAX}; with 0 it leads only when no other zone can`;
 
 interface AddFlags extends ConnectionFlags {
   readonly city: string;

@@ -34,7 +34,7 @@ export function register(program: Command): void {
     .option('--encoding <name>', 'encoding of that file, such as gbk (default: detected)')
     .option(
       '--rate <rows>',
-      'rows a second, or max; no rate is reported for a phase under 5 s',
+      'rows to book per second, or max; the report shows no rate for a phase shorter than 5 s',
       '2000',
     )
     .option('--keep <dir>', "keep the servers' data in this folder")
@@ -85,7 +85,7 @@ function reportText(
       `${exact} balances equal to the bank's record, none more than ${report.balance_off_max} minor units off`,
     ),
     ...(expected.balancesExact < rows
-      ? [`        (the record itself is rounded: plain addition agrees with it as often)`]
+      ? [`        (the record is rounded: its own amounts add up to as many matches)`]
       : []),
     line(debitsEqualCredits, 'debits = credits, in every unit of every zone and between the units'),
     line(report.acknowledged_lost === 0, `${report.acknowledged_lost} acknowledged transfers lost`),

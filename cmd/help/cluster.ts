@@ -4,12 +4,12 @@ import type { HelpText } from './help-text.ts';
 export const CLUSTER_HELP: Readonly<Record<string, HelpText>> = {
   demo: [
     'watch a cluster survive the loss of a zone',
-    "Start three zones on this machine and book a year of a bank's transactions. Meanwhile kill one zone and start it again, then compare every balance. Nothing is left behind, unless --keep is given.",
+    "Start three zones on this machine and book a year of a bank's transactions. Meanwhile kill one zone and start it again. Then compare every balance with the bank's record. Nothing is left behind, unless --keep is given.",
     'demo',
   ],
   up: [
     'run a three-zone cluster on this machine',
-    "Run three servers, one for each zone, on this machine until Ctrl-C. They listen on ports 7401 to 7403, where the other commands look by default. The data is kept for the next start. With --single --temporary it is one server for a program's own tests, which leaves nothing behind.",
+    "Run three servers, one for each zone, on this machine until Ctrl-C. They listen on ports 7401 to 7403, where the other commands look by default. The data is kept for the next start. For a program's own tests, use --single --temporary, which runs one server and deletes its data at the end.",
     'up',
     'up --port 7601 --data second',
     'up --single --temporary --port 0 --json',
@@ -23,7 +23,7 @@ export const CLUSTER_HELP: Readonly<Record<string, HelpText>> = {
   ],
   init: [
     'write the files for a new cluster',
-    'Write the id, secret, certificates, configurations and systemd units of a new cluster, in a folder for each machine. Clients reach a server at PORT (default 7401), Prometheus at PORT + 30, and other servers at PORT + 100. Leaders are placed in the city of the first server.',
+    'Write the id, secret, certificates, configurations and systemd units of a new cluster, in a folder for each machine. Clients reach a server at PORT (default 7401), Prometheus at PORT + 30, and other servers at PORT + 100. Leaders are placed in the city of the first server. With --join, write the files of one more server for an existing cluster.',
     'init retail --administrator ann --server hangzhou/hz1=10.0.0.1 --server hangzhou/hz2=10.0.1.1 --server shanghai/sh1=10.1.0.1',
     'init treasury --server a=10.0.0.2 --console --token-issuer https://id.bank.example --token-audience evenkeel --token-keys-url https://id.bank.example/jwks.json',
     'init retail --join shanghai/sh2=10.1.1.1',
@@ -55,22 +55,22 @@ export const CLUSTER_HELP: Readonly<Record<string, HelpText>> = {
   ],
   'member replace': [
     'replace a server that has lost its disk',
-    'Give the addresses of a server that has lost its disk to a new server. Run it on that machine, with the new disk mounted. If it is interrupted, run it again.',
+    'Replace a server that has lost its disk. The new server has the same addresses and a new id. Run the command on the machine of that server, with the new disk mounted. If the command is interrupted, run it again.',
     "member replace 3 --config /etc/evenkeel/config.json --start 'systemctl start evenkeel'",
   ],
   'member set-address': [
     "change a server's IP address or host name",
-    'Move a server, with its data, to another IP address or host name. Its ports stay. The command rewrites the configurations, waits until the server answers there, and has all other servers follow without a restart. If it is interrupted, run it again.',
+    'Move a server, with its data, to another IP address or host name. Its ports stay the same. The command rewrites the configuration files, and waits until the server answers at the new address. The other servers then switch to that address without a restart. If the command is interrupted, run it again.',
     "member set-address 3 10.1.0.9 --config /etc/evenkeel/config.json --start 'systemctl restart evenkeel'",
   ],
   'member readmit': [
     'let a refused server rejoin with the data that it has',
-    'Declare the data folder of a server that exits with disk_replaced to be the real one. Use it if a clone has taken its place, or if most servers were restored from snapshots. Run it on that machine, and then start the server. It needs no other server, and the server keeps its books.',
+    "Let a server that exits with disk_replaced rejoin, by declaring that its data folder is the genuine one. Use this command if a clone has taken the server's place, or if most servers were restored from disk snapshots. Run the command on the server's machine, and then start the server. The command needs no other server, and the server keeps its books.",
     'member readmit 2 --config /etc/evenkeel/config.json',
   ],
   'member list': [
     'list the servers',
-    'List the servers with their zone and addresses, and the number of units in which each votes, stands by or is still catching up.',
+    'List the servers with their zone and addresses, and the number of units in which each server votes, stands by (has a replica but no vote) or learns (is still catching up).',
     'member list',
   ],
   zone: [
@@ -105,7 +105,7 @@ export const CLUSTER_HELP: Readonly<Record<string, HelpText>> = {
   ],
   'zone restore': [
     'let a drained zone lead again',
-    'End the drain of a zone. Once it has caught up, its leaders move back one at a time.',
+    'End the drain of a zone. Once its servers have caught up, its leaders move back one at a time.',
     'zone restore hz1',
   ],
   unit: [
@@ -124,8 +124,8 @@ export const CLUSTER_HELP: Readonly<Record<string, HelpText>> = {
     'unit crossings --older-than 5s',
   ],
   'unit party': [
-    'choose a party for a new customer of a unit',
-    "Print a party whose accounts live in this unit. A customer's number, from 1 to 2^48-1, always gives the same party. Without one it is random.",
+    'choose an id that puts a new customer in a unit',
+    "Print a party whose accounts are stored in this unit. A party is the high 64 bits of a customer's account ids. The same customer number, from 1 to 2^48-1, always gives the same party. Without a number, the party is random.",
     'unit party 2 4711',
   ],
   'unit move': [
@@ -147,13 +147,13 @@ export const CLUSTER_HELP: Readonly<Record<string, HelpText>> = {
   ],
   'unit keepers': [
     'choose the servers that hold every unit',
-    'Choose the keepers: none, one or two servers that hold every unit, so that they can be promoted.',
+    'Choose the keepers (full replicas): none, one or two servers that hold every unit. After a disaster, a keeper can be promoted to a new cluster.',
     'unit keepers 5',
     'unit keepers none',
   ],
   survive: [
     'choose to survive the loss of a zone or a city',
-    "Show or set the loss that every commit must survive. With 'zone' a commit needs servers in two zones. With 'city' it needs servers in two cities, which adds their round trip to every transfer. With --arbiter, either of two cities can go on without the other; without the option, an arbiter that was set is dropped.",
+    "Show or set the loss that every commit must survive. With 'zone' a commit needs servers in two zones. With 'city' it needs servers in two cities, which adds their round trip to every transfer. With 'city --arbiter', either of two cities can continue without the other. Repeat --arbiter each time you set the rule: without it, an existing arbiter is dropped.",
     'survive',
     'survive city',
     'survive city --arbiter s3://bank-arbiter/retail',

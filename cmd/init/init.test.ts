@@ -117,7 +117,9 @@ it('says what the units allow, and advises even ones for more accounts than a ma
     /needs up to 216 GiB of memory.* --units 11 --spare-units 3, .* 8 servers/,
   );
   await init('enough', `${inZones('a')} --accounts 150000000 --units 8`);
-  expect(said()).toContain('needs up to 164 GiB of memory. To divide that, plan for 8 servers');
+  expect(said()).toContain(
+    'needs up to 164 GiB of memory. To need less on each machine, plan for 8 servers',
+  );
   expect(said()).not.toContain('full replica');
   const zones = ['rome/a', 'rome/b', 'oslo/c'].flatMap((zone) => Array<string>(8).fill(zone));
   await init('cities', `${inZones(...zones)} --accounts 150000000`);
@@ -237,7 +239,7 @@ it('models a server that joins after a promotion on the promoted one, with an un
   const audit = { secretFile: `/etc/evenkeel/${secret}` };
   const promoted = { ...former, clusterId, zones: [zones[0]], servers: [servers[0]], audit };
   writeFileSync(join(root, 'bank/a1-1/config.json'), JSON.stringify(promoted));
-  await expect(init('bank', '--join b/b1=10.0.0.4')).rejects.toThrow(`lacks ${secret}`);
+  await expect(init('bank', '--join b/b1=10.0.0.4')).rejects.toThrow(`is missing ${secret}`);
   writeFileSync(join(root, 'bank/a1-1', secret), 'new');
   const trusted = `the former CA\n${read('bank/certs/ca.crt')}`;
   writeFileSync(join(root, 'bank/a1-1/ca.crt'), trusted);
@@ -305,7 +307,7 @@ it.each([
   [`${TOKENS} --token-keys-url http://id.example/keys`, 'https://'],
   [`${TOKENS} --token-keys-file ROOT/none`, 'ENOENT'],
   [`${TOKENS} --token-keys-file ROOT/secret`, 'holds a secret key'],
-  ['--administrator token:bob', 'one with a certificate'],
+  ['--administrator token:bob', 'an administrator with a certificate'],
   ['--administrator ann --administrator token:bob', 'token:bob needs'],
   ['--console --server a=localhost:7426', 'two servers would listen at localhost:7426'],
   ['--http --server a=localhost:7421', 'two servers would listen at localhost:7421'],

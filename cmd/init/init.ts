@@ -51,9 +51,10 @@ type GivenFlags = Omit<Flags, Prompted> & Partial<Pick<Flags, Prompted>>;
 export function register(program: Command): void {
   const command = program
     .command('init <folder>')
+    .optionsGroup('For a new cluster:')
     .option(
       '--server <place>',
-      '[CITY/]ZONE=HOST[:PORT], once for each server; without it, the command asks for them',
+      '[CITY/]ZONE=HOST[:PORT], once for each server; without this option, the command asks for the servers',
       addValue,
     );
   withUnits(command, 'one busy unit for each server of a zone, and 3 spare ones')
@@ -67,9 +68,10 @@ export function register(program: Command): void {
     .option('--data-dir <dir>', 'where each machine will keep its data', DATA_DIR)
     .option(
       '--administrator <name>',
-      `an administrator, who gets a certificate, or token:NAME; repeatable (default: ${DEFAULT_ADMINISTRATOR})`,
+      `an administrator: a NAME, for which a certificate is created, or token:NAME; repeatable (default: ${DEFAULT_ADMINISTRATOR})`,
       addAdminOrToken,
     )
+    .optionsGroup('To add a server:')
     .addOption(
       new Option(
         '--join <place>',
@@ -87,9 +89,9 @@ export function register(program: Command): void {
     )
     .option(
       '--id <n>',
-      'the id of the server that joins (default: the next free one in the folder)',
+      'the id of the new server (default: the next id after the highest in the folder)',
     );
-  withServices(command)
+  withServices(command.optionsGroup('Options:'))
     .option('--json', 'print JSON')
     .action(async (folder: string, given: GivenFlags & Partial<JoinFlags>) => {
       if (given.join !== undefined) return initJoiner(folder, { ...given, join: given.join });
@@ -162,11 +164,11 @@ ${capacity}
 1. Copy each server's files to ${flags.configDir} on its machine.
 2. Check and start it there, ${start}
 3. Check the cluster from any machine: EVENKEEL_CLIENT=${clientFile} evenkeel status
-4. That file makes you cert:${flags.administrator.find(isIssued)}, who may grant. Let a program in:
+4. That file makes you cert:${flags.administrator.find(isIssued)}, who may grant roles. To let a program in:
    evenkeel cert client cards --dir ${certsFolder}
    evenkeel access grant cert:cards writer
-5. ${join(folder, JOBS_FOLDER)} has the files for the backup, the day's runner and Prometheus.
-Keep ${join(certsFolder, 'ca.key')} and a copy of ${SECRET_FILE} where no server is, and show them to nobody.`);
+5. ${join(folder, JOBS_FOLDER)} has the files for the backup, the job that closes days, and Prometheus.
+Keep ${join(certsFolder, 'ca.key')} and a copy of ${SECRET_FILE} on a machine that runs no server, and keep both secret.`);
 }
 
 function checkEmpty(root: string): void {

@@ -45,8 +45,8 @@ it('says what is wrong with an answer, and asks again', async () => {
   });
   const reasons = [
     'must be a-z',
-    'has no /',
-    'an address is',
+    'must not contain /',
+    'give a host such as',
     'others reach',
     'two servers',
     'three zones',

@@ -11,7 +11,7 @@ import { addAdministrator } from '../access/administrators.ts';
 export const DEFAULT_ADMINISTRATOR = 'admin';
 
 const OPENING = `Name the servers: usually three, each in a zone (a data centre) of its own.
-The zones of the first server's city lead. Nothing is written before the last answer.
+Leaders go to the first server's city. Nothing is written before the last answer.
 `;
 
 const UNITS_ADVICE = `Units are the shards of the books, and their number never changes.
@@ -46,7 +46,7 @@ export async function askForLayout(
   const { input, output, administrators, checkCluster } = options;
   const terminal = createInterface({ input, output });
   const lines = terminal[Symbol.asyncIterator]();
-  let end: Error = new MisuseError('the answers ended before the last one; nothing was written');
+  let end: Error = new MisuseError('the input ended before the last answer; nothing was written');
   let isOpen = true;
   terminal.once('close', () => {
     isOpen = false;
@@ -102,7 +102,7 @@ async function askServers(ask: Ask, checkCluster: InitPrompts['checkCluster']): 
     cities.set(zone, city);
     const spec = await ask(`Address of ${server} (HOST or HOST:PORT)`, (address) => {
       if (!isAddress(address) && !isAddress(`${address}:1`)) {
-        throw new MisuseError('an address is such as 10.0.0.1, [fd00::1] or hz1.bank.example:7401');
+        throw new MisuseError('give a host such as 10.0.0.1, [fd00::1] or hz1.bank.example:7401');
       }
       const text = `${city === '' ? '' : `${city}/`}${zone}=${address}`;
       parseServerSpecs([...servers, text]);
@@ -133,7 +133,7 @@ async function askForCity(ask: Ask, zone: string, cityBefore?: string): Promise<
   if (cityBefore === '') return '';
   const hint = cityBefore === undefined ? 'if all zones are near each other' : `for ${cityBefore}`;
   return ask(`City of ${zone} (Enter ${hint})`, (city) => {
-    if (/[/=]/.test(city)) throw new MisuseError("a city's name has no / and no =");
+    if (/[/=]/.test(city)) throw new MisuseError("a city's name must not contain / or =");
     return city || (cityBefore ?? '');
   });
 }

@@ -12,20 +12,20 @@ export function withServices(command: Command): Command {
   return command
     .option(
       '--host <name>',
-      "a name or address that all servers' certificates bear, as for one DNS name or a load balancer; repeatable",
+      "a name or address to add to all servers' certificates, such as a shared DNS name or a load balancer; repeatable",
       addHost,
     )
-    .option('--console', `serve the console, ${CONSOLE_PORT_OFFSET} above each server's PORT`)
-    .option('--http', `serve the HTTP/JSON API, ${HTTP_PORT_OFFSET} above each server's PORT`)
+    .option('--console', `serve the console at each server's PORT + ${CONSOLE_PORT_OFFSET}`)
+    .option('--http', `serve the HTTP/JSON API at each server's PORT + ${HTTP_PORT_OFFSET}`)
     .option('--token-issuer <iss>', 'accept tokens from this identity provider')
     .option('--token-audience <aud>', 'the audience that tokens must have')
     .option('--token-keys-url <url>', "the URL of the provider's JWK set (its jwks_uri)")
-    .option('--token-keys-ca-file <file>', 'the CAs of that URL; copied for each machine')
+    .option('--token-keys-ca-file <file>', 'CAs of --token-keys-url; copied for each machine')
     .option('--token-keys-file <file>', 'the JWK set, in place of a URL; copied for each machine')
     .option('--token-name-claim <claim>', "the claim that holds the caller's name (default: sub)")
-    .option('--token-groups-claim <claim>', 'the claim that lists its groups (default: groups)')
+    .option('--token-groups-claim <claim>', "the claim with the caller's groups (default: groups)")
     .option('--token-type <typ>', 'the type that tokens must have, such as at+jwt')
-    .option('--allow-id-tokens', 'for a provider whose access tokens look like ID tokens');
+    .option('--allow-id-tokens', 'accept ID tokens; only if access tokens look like ID tokens');
 }
 
 /**
@@ -43,6 +43,6 @@ export function addAdminOrToken(text: string, names: readonly string[] = []): st
 function addHost(text: string, hosts: readonly string[] = []): string[] {
   if (isCertName(text) && !/^server-\d+$/i.test(text)) return [...hosts, text];
   throw new MisuseError(
-    `--host takes a DNS name without a port or wildcard, or an IP address, and no name such as server-1; got '${text}'`,
+    `--host takes a DNS name without a port or wildcard, or an IP address; names such as server-1 are reserved; got '${text}'`,
   );
 }

@@ -6,7 +6,7 @@ export const SETTINGS_HEADING = 'Settings:';
 
 export interface ConfigFlags {
   readonly config: string;
-  /** The values of the options that override settings, keyed by `ConfigField.attribute`. */
+  /** Values of the flags that override settings. A key is its flag in camel case: `consensusHeartbeatMs` for `--consensus-heartbeat-ms`. */
   readonly [setting: string]: string | true | undefined;
 }
 

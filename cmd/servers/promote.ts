@@ -39,24 +39,30 @@ export function register(program: Command): void {
   program
     .command('promote')
     .requiredOption('--config <file>', 'the configuration of the stopped server')
-    .option('--confirm <code>', 'carry out the promotion whose report has this code')
-    .option('--reason <text>', 'why, for the signed report; required with --confirm')
-    .option('--accept-loss', 'with an arbiter: promote although the first city went on alone')
+    .option('--json', 'print JSON')
+    .optionsGroup('To promote by hand:')
+    .option('--confirm <code>', 'carry out the promotion; a run without --confirm prints the code')
+    .option('--reason <text>', 'your reason, for the signed report; required with --confirm')
+    .option(
+      '--accept-loss',
+      'with an arbiter: promote although the first city may have committed without this server, so that acknowledged writes may be lost',
+    )
     .option(
       '--ignore-arbiter',
-      'promote without the arbiter, whose bucket is lost; this may make two banks',
+      'promote without asking the arbiter, if its bucket is lost; if the first city still runs, both clusters may then book (split brain)',
     )
     .option(
       '--keep-config',
       'if the configuration is read-only: write the new one and the new secret into the data directory, for you to install',
     )
+    .optionsGroup('To promote automatically:')
     .addOption(
       new Option(
         '--when-alone <time>',
-        'with an arbiter: keep running, and promote the running server once it has heard no other for so long and nothing would be lost',
+        'with an arbiter: watch the running server, and promote it once it has heard from no other server for this time, such as 30s, but only if nothing would be lost',
       ).conflicts(['confirm', 'reason', 'acceptLoss', 'ignoreArbiter', 'keepConfig']),
     )
-    .option('--json', 'print JSON')
+    .optionsGroup('Options:')
     .action(run);
 }
 
@@ -78,7 +84,7 @@ async function watch(flags: Flags, time: string): Promise<void> {
   if (aloneMs < WHEN_ALONE_MS_MIN) {
     const least = `${WHEN_ALONE_MS_MIN / 1_000}s`;
     throw new MisuseError(
-      `--when-alone takes at least ${least}, so that the first city wins if only the line is cut`,
+      `--when-alone takes at least ${least}, so that the first city wins if only the link between the cities is cut`,
     );
   }
   const ending = new AbortController();

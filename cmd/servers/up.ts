@@ -84,12 +84,12 @@ export function register(program: Command): void {
     .addOption(
       new Option(
         '--temporary',
-        'keep the data only until the end, which also comes when the parent process ends; with --single, a test can move the clock',
+        'delete the data when the cluster stops, and stop when the parent process ends; with --single, a test can move the clock',
       ).conflicts('data'),
     );
   withUnits(
     command,
-    "the folder's; in a new one, 1 busy unit and 3 spare ones; with --temporary, 4 even ones",
+    'the units that the data folder has; for a new folder, 1 busy unit and 3 spare units; with --temporary, 4 even units',
   )
     .option(
       '--port <n>',
@@ -112,7 +112,7 @@ export function register(program: Command): void {
     )
     .option(
       '--bank [file]',
-      "open an institution from a file as for 'bank open', and reserve its ledger (default: minibank, in ledger 7001 and EUR, from today, with the loan product 1)",
+      "open an institution from a file, as 'bank open' does, and reserve its ledger. Without a file, open the sample minibank: ledger 7001, in EUR, with today as its first day and with loan product 1",
     )
     .addOption(
       new Option(
@@ -259,7 +259,7 @@ function textOf(running: RunningCluster, firstPort: number, isTemporary = false)
           `console: ${servers[0]!.console} ${also('console')}`,
           `http: ${servers[0]!.http}`,
           `      ${also('http')}`,
-          "survives the loss of any one zone; after that of hz1 and hz2, 'evenkeel promote' carries on with sh1",
+          "survives the loss of any one zone; if hz1 and hz2 are both lost, 'evenkeel promote' carries on with sh1",
         ]),
     growthText(running),
     ...(bank === undefined ? [] : [`the bank is open in ledger ${bank.ledger}`]),
