@@ -21,7 +21,7 @@ export function clockFindings(
     return [ok('clocks', 'there is no other server to compare with')];
   }
   if (others.length === 0) {
-    return [warn('clocks', 'no other server answers, so none was compared', SYNCHRONISE)];
+    return [warn('clocks', 'no other server answers, so no clocks were compared', SYNCHRONISE)];
   }
   const findings = responses.flatMap(({ topology: { serverId, clockErrorMs }, aheadMs }) => {
     const off = (ms: number, from: string) =>
@@ -38,7 +38,7 @@ export function clockFindings(
   const local = responses.find((response) => !others.includes(response));
   const text =
     local === undefined
-      ? "this machine's agrees with the other servers', as far as whole seconds tell"
-      : `this server's is ${local.topology.clockErrorMs} ms off the others', and may be ${CLOCK_OFF_MS_MAX}`;
+      ? "this machine's clock agrees with the other servers' clocks, compared in whole seconds"
+      : `this server's clock is ${local.topology.clockErrorMs} ms off the other servers' clocks; the limit is ${CLOCK_OFF_MS_MAX} ms`;
   return orOk(findings, 'clocks', text);
 }

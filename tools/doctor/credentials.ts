@@ -85,7 +85,7 @@ function certificateFinding({ state }: ServerTls): DoctorFinding {
   const endMs = endingSoon(state, Date.now());
   return endMs !== null
     ? warn('certificates', `the certificate or its CA expires at ${timeText(endMs)}`, RENEW)
-    : ok('certificates', `the pair matches, leads to the CA, and is valid until ${until}`);
+    : ok('certificates', `it matches its key, chains to the CA, and is valid until ${until}`);
 }
 
 /**

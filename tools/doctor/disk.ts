@@ -75,7 +75,7 @@ function freeSpaceFinding({ limits }: ServerConfig, folder: string): DoctorFindi
   if (freeBytes >= neededBytes) return ok('disk', free);
   return warn(
     'disk',
-    `${free}, and log and reserve alone may take ${mib(neededBytes)}`,
+    `${free}, but the log and limits.diskReserveBytes alone may take ${mib(neededBytes)}`,
     'free some disk space',
   );
 }

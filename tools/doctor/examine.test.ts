@@ -182,7 +182,7 @@ it('compares a configuration with a server that runs', async () => {
       config.servers[0],
       { ...config.servers[1], peerAddress: address(4) },
     ]);
-    expect(await doctor({ servers })).toContain('fail servers: server 2 runs, but not for other');
+    expect(await doctor({ servers })).toContain('fail servers: server 2 runs, but its peer port');
     write('other', 'b'.repeat(64));
     expect(await doctor({ auditSecretFile: path('other') })).toMatch(
       /^fail servers: .*audit secret/m,

@@ -63,7 +63,7 @@ export async function runDoctor(
   const [own, ...others] = visits;
   const peers = members.filter((row) => row !== self);
   const forecast = responsesOf(config, [own!])[0]?.topology.forecast;
-  const unknown = 'how long disk and memory last is known only while this server runs this release';
+  const unknown = 'disk and memory are forecast only while this server runs this release';
   return [
     ...onMachine,
     ...(forecast ? forecastFindings(forecast) : [ok('disk_growth', unknown)]),

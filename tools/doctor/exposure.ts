@@ -9,7 +9,7 @@ import { responsesOf } from './responses.ts';
  * before the first colon.
  */
 const WARNINGS: Readonly<Record<string, readonly [DoctorCheck, hint: string]>> = {
-  'tls.plaintext': ['exposure', 'set it to off once all have TLS'],
+  'tls.plaintext': ['exposure', 'set it to off once all servers and clients use TLS'],
   'no TLS yet': ['exposure', 'set tls (docs/operate/security.md)'],
   drill: ['exposure', 'remove drill and controlPort'],
   links: ['configuration', 'remove links'],
@@ -73,7 +73,7 @@ export function exposureFindings(
   const text =
     open.length === 0
       ? 'only this machine reaches the server'
-      : `others reach ${open.join(', ')}; all but probes need TLS and a name`;
+      : `others reach ${open.join(', ')}; all calls except health probes need TLS and an authenticated caller`;
   return orOk(findings, 'exposure', text);
 }
 

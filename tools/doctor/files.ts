@@ -41,7 +41,7 @@ export function fileFindings(config: ServerConfig, configFile: string): DoctorFi
   if (process.getuid?.() !== 0) return modes;
   const hint =
     "run server and doctor as a user of their own: 'runuser -u evenkeel -- evenkeel doctor'";
-  return [...modes, warn('files', 'root may open files that another user may not', hint)];
+  return [...modes, warn('files', 'run as root, this check can miss permission errors', hint)];
 }
 
 /**

@@ -7,7 +7,7 @@ const HOUR_MS = 3_600_000;
  * hour. New machines take weeks to get, and programs must then send new customers to them.
  */
 const DAYS_MIN = 90;
-const GROW = 'move a unit, or grow into a spare one';
+const GROW = 'move a unit, or grow into a spare unit';
 const EXHAUSTED: Partial<Record<DoctorCheck, string>> = {
   memory: 'full, new accounts are refused (memory_full)',
   repair_space: 'too little to repair corrupt books',
@@ -48,7 +48,7 @@ export function forecastFindings(forecast: AnyForecast): DoctorFinding[] {
   const perDay = diskDays ? `, ${bytesText(forecast.diskBytesPerDay)} more a day` : '';
   const disk = `${bytesText(forecast.diskRoomBytes)} available${perDay}`;
   const memory = `${count(accounts)} of ${count(accountsMax)} accounts in ${bytesText(forecast.memoryBytes)}`;
-  const rate = forecast.isReplicaRateMeasured ? 'the rate of its last one' : 'an assumed rate';
+  const rate = forecast.isReplicaRateMeasured ? 'the measured rate' : 'an assumed rate';
   const replica = `takes about ${durationText(replicaSeconds)} (${bytesText(forecast.replicaBytes)} at ${rate})`;
   const diskHint = `enlarge the disk, archive old rows, ${GROW}`;
   const repair = `a repair needs ${bytesText(repairBytes ?? 0)}`;

@@ -34,7 +34,7 @@ export function openFilesMax(): number {
 export function openFilesFinding({ units, tls }: ServerConfig, limit: number): DoctorFinding {
   const arriving = tls === undefined ? 0 : ARRIVING_FILES;
   const needed = CONNECTIONS_MAX + arriving + units * UNIT_FILES + OTHER_FILES;
-  const text = `a process started from here may open ${limit}, and a full server needs ${needed}`;
+  const text = `a process started from here may open ${limit} files, and a server at full load needs ${needed}`;
   if (limit >= needed) return ok('open_files', text);
   return warn('open_files', text, "start the server by its systemd unit, or raise 'ulimit -Hn'");
 }

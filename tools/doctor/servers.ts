@@ -53,7 +53,7 @@ function probeFindings(
   if (peers === null)
     return [ok('servers', `${name} answers at ${row.address} and ${row.peerAddress}`)];
   const hint = 'correct its peerAddress, or open that port in the firewalls';
-  return [fail('servers', `${name} runs, but not for other servers: ${peers.why}`, hint)];
+  return [fail('servers', `${name} runs, but its peer port fails: ${peers.why}`, hint)];
 }
 
 function unreachableFinding(
@@ -75,7 +75,7 @@ function unreachableFinding(
         : fail(
             'servers',
             text,
-            'give this server a certificate from a CA that the other one trusts',
+            'give this server a certificate from a CA that the other server trusts',
           );
     case 'wrong':
       return fail(
@@ -97,7 +97,7 @@ function responseFindings(
     .map(({ reason }) =>
       fail(
         'servers',
-        `${name} and this one refuse each other: ${reason}`,
+        `${name} and this server refuse each other: ${reason}`,
         'see docs/operate/troubleshoot.md#servers-refuse-each-other',
       ),
     );
@@ -141,7 +141,7 @@ export function versionFindings(
   const responses = responsesOf(config, visits);
   const findings = responses.flatMap(({ topology: { serverId, program, ruleVersion } }) => {
     if (ruleVersion < CLUSTER_VERSION_MIN) {
-      const text = `server ${serverId} supports cluster version ${ruleVersion}, and ${VERSION} runs only beside ${CLUSTER_VERSION_MIN} or later`;
+      const text = `server ${serverId} supports cluster version ${ruleVersion}, and ${VERSION} runs only beside servers that support ${CLUSTER_VERSION_MIN} or later`;
       const hint = 'upgrade one release at a time, or stop all servers before you start this one';
       return [fail('versions', text, hint)];
     }

@@ -14,7 +14,7 @@ it('warns of a certificate from 30 days before its expiry, and of files that are
   ];
   expect(tlsWarnings(servers, 1)).toEqual([
     'server 3: its certificate expires at 1970-01-31T00:00:00Z: install a new one',
-    'server 4: it keeps the certificate that it has: why',
+    'server 4: it keeps its previous certificate: why',
   ]);
   expect(expiryProblems(servers, 1)).toEqual([expect.stringMatching(/^server 5: .* expired/)]);
 });

@@ -26,9 +26,11 @@ export function tlsWarnings(servers: readonly Server[], nowMs = Date.now()): str
       const whose = endMs === (tls.chain?.[0]?.untilMs ?? endMs) ? 'its certificate' : 'its CA';
       notes.push(`${whose} expires at ${timeText(endMs)}: install a new one`);
     }
-    if (filesProblem !== '') notes.push(`it keeps the certificate that it has: ${filesProblem}`);
+    if (filesProblem !== '') notes.push(`it keeps its previous certificate: ${filesProblem}`);
     if (plaintext === 'all')
-      notes.push('it accepts plaintext from everybody: set tls.plaintext to off once all have TLS');
+      notes.push(
+        'it accepts plaintext from everybody: set tls.plaintext to off once all servers and clients use TLS',
+      );
     return notes.map((note) => `server ${serverId}: ${note}`);
   });
 }

@@ -11,6 +11,6 @@ export function securityDifferences(servers: readonly Topology[]): string[] {
     const sides = groups.map(
       (group) => `server ${group.map(({ serverId }) => serverId).join(' and ')}`,
     );
-    return `the servers differ in ${name} (${sides.join(' against ')}): give all the same`;
+    return `the servers differ in ${name} (${sides.join(' against ')}): give all servers the same setting`;
   });
 }

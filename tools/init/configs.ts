@@ -60,7 +60,9 @@ interface ServerSpec {
 export function configsOf(clusterId: string, flags: LayoutFlags): ConfigInput[] {
   const specs = parseServerSpecs(flags.server, flags);
   if (!flags.administrator.some(isIssued))
-    throw new MisuseError('--administrator: name one with a certificate too, for client.json');
+    throw new MisuseError(
+      '--administrator: client.json needs an administrator with a certificate: also give a NAME without token:',
+    );
   if (flags.copies === '5' && specs.length < 5)
     throw new MisuseError(`--copies 5 needs five servers, and there are ${specs.length}`);
   const serverZones = specs.map(({ zone }) => zone);

@@ -127,7 +127,7 @@ function secretOf({ folder, config }: ServerTemplate): string {
   const name = basename(config.audit?.secretFile ?? SECRET_FILE);
   if (!name.startsWith('audit-secret-')) return SECRET_FILE;
   if (existsSync(join(folder, name))) return name;
-  throw new MisuseError(`--join: ${folder} lacks ${name}: copy it from the promoted server`);
+  throw new MisuseError(`--join: ${folder} is missing ${name}: copy it from the promoted server`);
 }
 
 /**
@@ -162,7 +162,7 @@ function joinerConfig({ config: model, lastId }: ServerTemplate, flags: JoinFlag
   const { city, zone, address, peerAddress, metricsListen } = spec;
   const id = flags.id === undefined ? lastId + 1 : parseWhole('--id', flags.id, SERVER_ID_MAX, 1);
   if (id <= lastId)
-    throw new MisuseError(`--id: ids are never used again, so take one above ${lastId}`);
+    throw new MisuseError(`--id: ids are never used again, so choose an id above ${lastId}`);
   const zones = model.zones!;
   const existing = zones.find(({ name }) => name === zone);
   if (existing === undefined && city === undefined)
@@ -182,7 +182,7 @@ function joinerConfig({ config: model, lastId }: ServerTemplate, flags: JoinFlag
     zones: existing === undefined ? [...zones, { name: zone, city: city!, leaderWeight }] : zones,
     servers: [...model.servers, { id, zone, address, peerAddress, ...certName }],
   };
-  checkFromFlags(config, '--join makes no server of this cluster');
+  checkFromFlags(config, '--join does not describe a valid server for this cluster');
   return config;
 }
 

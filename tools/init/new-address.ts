@@ -29,7 +29,7 @@ export async function rewriteAddresses(
 ): Promise<void> {
   const configs = files.map((file) => ({ file, config: loadConfig(file) }));
   const foreign = configs.find(({ config }) => config.clusterId !== clusterId);
-  if (foreign !== undefined) throw new MisuseError(`${foreign.file} is of another cluster`);
+  if (foreign !== undefined) throw new MisuseError(`${foreign.file} belongs to another cluster`);
   const own = configs.find(({ config }) => config.server === moved.id);
   if (own === undefined) throw new MisuseError(`--config: give the file of server ${moved.id} too`);
   await assertCertificateHas(own.file, own.config, hostAndPort(moved.address).host);
@@ -59,7 +59,9 @@ function changesOf(
   isOwn: boolean,
 ): Partial<ServerConfig> {
   if (stored.servers === undefined)
-    throw new MisuseError(`${file} must hold 'servers' itself: the environment can't be rewritten`);
+    throw new MisuseError(
+      `${file} must contain 'servers', because this command can't rewrite environment variables`,
+    );
   const former = stored.servers.find((row) => row.id === id);
   if (former === undefined) return {};
   const moved = { ...former, address, peerAddress };

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { survivalText } from './survival.ts';
 
 test.each([
-  ['a/1', /no loss of its server/],
+  ['a/1', /If its only server is lost, only a backup is left/],
   ['a/1 a/2', /stops when its largest zone is lost/],
   ['a/1 a/1 a/2 a/3', /stops when its largest zone is lost/],
   ['a/1 a/2 a/3', /any one zone\. The loss of its city leaves only a backup/],

@@ -12,10 +12,10 @@ export function survivalText({ zones, servers }: Layout): string {
   const leavesMajority = (places: readonly string[]) =>
     places.every((place) => 2 * places.filter((other) => other === place).length < places.length);
   const cities = servers.map(({ zone }) => cityOf(zone));
-  if (servers.length === 1) return 'It survives no loss of its server: only a backup is left then.';
+  if (servers.length === 1) return 'If its only server is lost, only a backup is left.';
   const zone = leavesMajority(servers.map((server) => server.zone))
     ? 'It survives the loss of any one zone.'
-    : 'It stops when its largest zone is lost: that takes three zones, none with half of the servers.';
+    : 'It stops when its largest zone is lost. To survive that, it needs three zones, each with fewer than half of the servers.';
   if (new Set(cities).size === 1) return `${zone} The loss of its city leaves only a backup.`;
   const first = zones.find(({ leaderWeight }) => leaderWeight > 0)!.city;
   if (leavesMajority(cities)) {

@@ -66,10 +66,11 @@ function checkKeySet(text: string): void {
   const { keys } = (parseJson(text) ?? {}) as { keys?: unknown };
   if (!Array.isArray(keys) || keys.length === 0) throw new Error('it is not a JWK set with a key');
   const isSecret = (key: unknown) => ['d', 'k', 'priv'].some((part) => part in Object(key));
-  if (keys.some(isSecret)) throw new Error('it holds a secret key: give the public keys alone');
+  if (keys.some(isSecret)) throw new Error('it holds a secret key: give only the public keys');
 }
 
 function checkCas(text: string): void {
-  if (text.includes('PRIVATE KEY')) throw new Error('it holds a key: give the certificates alone');
+  if (text.includes('PRIVATE KEY'))
+    throw new Error('it holds a private key: give only the certificates');
   new X509Certificate(text);
 }

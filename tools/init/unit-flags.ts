@@ -26,7 +26,7 @@ export function parseUnits(flags: UnitFlags, evenUnits = EVEN_UNITS.units): Unit
   const units = parseWhole('--units', flags.units, UNITS_MAX, 1);
   if (spareUnits >= units)
     throw new MisuseError(
-      `--spare-units must be below --units, which counts them too: got ${spareUnits} of ${units}`,
+      `--spare-units must be below --units, which includes the spare units: got ${spareUnits} of ${units}`,
     );
   return { units, ...(spareUnits > 0 && { spareUnits }) };
 }

@@ -40,7 +40,7 @@ export function capacityText(
   const busyUnits = units - spareUnits;
   const count = (value: number): string => value.toLocaleString('en-US');
   if (accounts === undefined)
-    return `The units never change. For more than ${count(busyUnits * SERVER_ACCOUNTS_MAX)} accounts, run init again with --accounts N for advice.`;
+    return `The number of units never changes. For more than ${count(busyUnits * SERVER_ACCOUNTS_MAX)} accounts, run init again with --accounts N for advice.`;
   const gibFor = (held: number): number =>
     Math.ceil((2 * memoryFor(accounts / busyUnits, held)) / GIB);
   const unitsPerServer = Math.ceil(busyUnits / serversPerZone);
@@ -73,7 +73,7 @@ function growthAdvice(
   if (!hasUnits) {
     const alsoServers = advised > serversPerZone ? `, and ${servers}` : '';
     advice.push(`A unit is never split, so run init again with ${flags}${alsoServers}.`);
-  } else if (advised > serversPerZone) advice.push(`To divide that, ${servers}.`);
+  } else if (advised > serversPerZone) advice.push(`To need less on each machine, ${servers}.`);
   if (needed > advised)
     advice.push(
       `A cluster has at most ${SERVERS_MAX} servers, so use large machines or several clusters.`,

@@ -71,7 +71,7 @@ async function withArbiter(
 function refusalOf({ self, topology }: Survivor, { newest }: PromotionVerdict): EvenkeelError {
   const { url, city } = topology.layout!.arbiter!;
   if (newest?.says === 'promoted') {
-    const text = `superseded: record ${newest.number} in ${url} promotes server ${newest.far}, and a second promotion would make two banks; use 'evenkeel salvage' on this folder`;
+    const text = `superseded: record ${newest.number} in ${url} promotes server ${newest.far}, and a second promotion would make two banks (split brain); use 'evenkeel salvage' on this folder`;
     return new EvenkeelError('superseded', text);
   }
   const said =

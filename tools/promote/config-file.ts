@@ -47,7 +47,8 @@ export function assertRewritable(file: string, { audit }: ServerConfig, keepConf
     refuse(`you can't write in ${folder}; ${todo}`, cause);
   }
   const models = [file, audit.secretFile].flatMap((one) => (one && statOf(one)) || []);
-  if (!models.every(canChownTo)) refuse("it or the secret is another user's; run this as root");
+  if (!models.every(canChownTo))
+    refuse('that file or the audit secret belongs to another user; run this as root');
 }
 
 /**

@@ -136,7 +136,7 @@ async function assertSilent(config: ServerConfig, others: readonly NamedServer[]
   );
   const answering = found.flat();
   if (answering.length === 0) return;
-  const text = `former_server_answers: the cluster is not gone, for ${answering.join(' and ')} can still be reached; start this server again if the cluster can reach a quorum, and otherwise stop all its other servers first`;
+  const text = `former_server_answers: the cluster is not gone, because ${answering.join(' and ')} can still be reached. If the cluster can reach a quorum, start this server again. Otherwise stop all its other servers before you promote`;
   throw new EvenkeelError('former_server_answers', text);
 }
 

@@ -194,7 +194,7 @@ function assertPromotable(path: string, config: ServerConfig, identity: LogIdent
   if (identity.clusterId !== config.clusterId) assertNotPromoted(path, config.clusterId);
   checkIdentity(path, identityFor(config));
   if (noticeIn(path) !== null) {
-    const text = `superseded: another server of cluster ${identity.clusterId} has been promoted already, and a second promotion would make two banks; use 'evenkeel salvage' on ${path}`;
+    const text = `superseded: another server of cluster ${identity.clusterId} has been promoted already, and a second promotion would make two banks (split brain); use 'evenkeel salvage' on ${path}`;
     throw new EvenkeelError('superseded', text);
   }
   const log = lstatSync(join(path, 'log'), { throwIfNoEntry: false });
@@ -253,6 +253,6 @@ function outcomeOf(
 }
 
 function confirmationDiffers(configFile: string): EvenkeelError {
-  const text = `confirmation_differs: that is not the code of this server's report, which changes whenever the server runs; read it again with 'evenkeel promote --config ${configFile}'`;
+  const text = `confirmation_differs: the code does not match this server's report, which changes whenever the server runs; read the current report with 'evenkeel promote --config ${configFile}'`;
   return new EvenkeelError('confirmation_differs', text);
 }

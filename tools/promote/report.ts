@@ -151,7 +151,7 @@ export function readReport(file: string): PromotionReport {
   try {
     return reportSchema.parse(readJsonFile(file));
   } catch (cause) {
-    const text = `bad_report: ${file} is not the report of a finished promotion (${whyUnread(cause)}); that is former-cluster-ID/report.json in the promoted server's data folder`;
+    const text = `bad_report: ${file} is not the report of a finished promotion (${whyUnread(cause)}); give former-cluster-ID/report.json in the promoted server's data folder`;
     throw new EvenkeelError('bad_report', text, { cause });
   }
 }

@@ -59,24 +59,24 @@ function lossText(findings: PromotionFindings): string {
   const lines = isLossless
     ? [
         'Nothing that was acknowledged is lost: no commit could be made without this server.',
-        'Programs send again what got no answer, with the same ids, as after any outage.',
+        'Programs must resend the requests that got no answer, with the same ids, as after any outage.',
       ]
     : [
         `Acknowledged transfers and accounts may be lost. The commit rule was 'survive ${survives}', and commits could be made without this server.`,
         `Everything that was answered with a timestamp before ${from} is kept.`,
         'Programs must send everything from that time on again, with the same ids, and also their latest imports.',
         'The latest changes of rights, ledgers and blocks may be lost too.',
-        'So may erasures of notes, whose texts are back then: repeat those from that time on.',
+        'Erasures of notes may be lost too, which brings their texts back: repeat all erasures from that time on.',
       ];
   const named = partialAccounts.slice(0, ACCOUNTS_NAMED).join(', ');
   const more = partialAccounts.length > ACCOUNTS_NAMED ? ', and more that --json lists' : '';
   return [
     ...lines,
     cutOff.requests > 0 &&
-      `${cutOff.requests} accounts, transfers and erasures reached this server, but follow entries that it lacks, and are cut off.`,
+      `${cutOff.requests} accounts, transfers and erasures reached this server, but depend on entries that it is missing, and are cut off.`,
     beside.length > 0 &&
       !isLossless &&
-      `${serversText(beside)} in the same city may have more. Compare the reports, and promote only one server.`,
+      `${serversText(beside)} in the same city may have more entries. Compare the reports, and promote only one server.`,
     missingLedgers.length > 0 &&
       `Ledgers that have accounts and must be added again: ${missingLedgers.join(', ')}.`,
     partialAccounts.length > 0 && `Spread accounts that must be created again: ${named}${more}.`,
@@ -90,20 +90,22 @@ function fenceText({ formerServers, hasSecret, isLossless, arbiter }: PromotionF
     return 'The cluster has no other server, so it needs no promotion: this one can run as it is.';
   }
   const fenced = hasSecret
-    ? 'Those that come back stop for good once they hear from the new cluster.'
-    : "The cluster has no audit secret, so those that come back can't be told to stop: wipe them before they start.";
+    ? 'Former servers that come back stop for good once they hear from the new cluster.'
+    : "The cluster has no audit secret, so former servers that come back can't be told to stop: wipe them before they start.";
   const split = isLossless
     ? "If they are only cut off, they can't commit without this server."
-    : "What can't be fenced: if they are only cut off and have a quorum, they go on booking for clients that reach only them, and there are two banks. Make sure that they are down, and stay down.";
+    : "Make sure that they are down, and stay down. If they are only cut off and have a quorum, they can't be fenced: they go on booking for clients that reach only them, and there are two banks (split brain).";
   return `No answer came from ${serversText(formerServers).toLowerCase()}. ${fenced}\n${split}${arbiterText(arbiter)}`;
 }
 
 function arbiterText(arbiter: PromotionFindings['arbiter']): string {
   if (arbiter === undefined) return '';
   const said = {
-    both: 'says that this server has every commit. They stop when they read the promotion there',
-    alone: 'does not vouch for this server. They stop only when they read the promotion there',
-    ignored: 'was not asked, and is not told: it may still let them go on alone',
+    both: 'says that this server has every commit. The former servers stop when they read the promotion there',
+    alone:
+      'does not confirm that this server has every commit. The former servers stop only when they read the promotion there',
+    ignored:
+      'was not asked, and does not learn of the promotion: it may still let the former servers go on alone',
   };
   return `\nThe arbiter ${arbiter.url} ${said[arbiter.says]}. The new cluster has no arbiter.`;
 }
@@ -111,11 +113,11 @@ function arbiterText(arbiter: PromotionFindings['arbiter']): string {
 function stepsText(report: PromotionReport, files: PromotionFiles, config: string): string {
   const steps = [
     files.successor !== null &&
-      `Install the files of ${files.successor}: the configuration in place of the present one, and any secret beside the former one. Then delete that folder.`,
+      `Install the files of ${files.successor}: replace the current configuration with the new one, and put the new secret, if there is one, beside the former secret. Then delete that folder.`,
     `Start the server: 'systemctl start evenkeel', or 'evenkeel server ${config}'.`,
     !report.isLossless &&
       `Have programs send again from ${timeText(BigInt(report.resendFrom))}. Check 'evenkeel access list' and 'evenkeel ledger list', and run 'evenkeel day check' if you lend.`,
-    'Add servers, for the bank now stands on one disk, and start a backup in a new location. The commit rule and the limits of units must be set again.',
+    "Add servers, because the bank now depends on one disk, and start a backup in a new location. Set the commit rule ('evenkeel survive') and the zones of units ('evenkeel unit place') again.",
     files.secret !== null &&
       `Keep a copy of the new audit secret, ${files.secret}, and give auditors the new 'evenkeel audit policy'${files.formerCheckpoint === null ? '' : ` and ${files.formerCheckpoint}`}.`,
     !report.isLossless && "Keep the former servers' disks for 'evenkeel salvage'.",
@@ -125,7 +127,7 @@ function stepsText(report: PromotionReport, files: PromotionFiles, config: strin
     ...steps.map((step, i) => `${i + 1}. ${step}`),
     '',
     `The ${report.hasSecret ? 'signed ' : ''}report is ${files.report}, with cut-off.jsonl beside it.`,
-    "That file, the former log beside it and the former servers' disks keep the texts of notes, whatever is erased later: delete them when you no longer need them.",
+    "cut-off.jsonl, the former log beside it and the former servers' disks keep the texts of notes, even of notes that are erased later: delete them when you no longer need them.",
   ].join('\n');
 }
 

@@ -17,7 +17,7 @@ export function assertRewritable(file: string, config: ServerConfig): void {
   const { server, servers } = readJsonFile(file) as Partial<ServerConfig>;
   if (server !== config.server || servers === undefined) {
     throw new MisuseError(
-      `${file} must hold 'server' and 'servers' itself: the environment can't be rewritten`,
+      `${file} must contain 'server' and 'servers', because this command can't rewrite environment variables`,
     );
   }
   const folder = dirname(realpathSync(file));

@@ -143,6 +143,6 @@ function logHasEntries(folder: string, identity: LogIdentity): boolean {
 }
 
 function dataPresent(what: string, cause?: unknown): EvenkeelError {
-  const text = `data_present: ${what}; start the server if its disk is good, give --keep-data if its history has diverged, and else move all of the folder's content elsewhere first`;
+  const text = `data_present: ${what}. If the disk is good, start the server. If the server's history has diverged, give --keep-data. Otherwise move everything out of the folder first`;
   return new EvenkeelError('data_present', text, { cause });
 }

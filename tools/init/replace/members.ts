@@ -62,7 +62,7 @@ export async function addSuccessor(context: ChangeContext, former: ClusterServer
     }
   }
   throw new FailedError(
-    `server_id_used: the ${IDS_TRIED_MAX} ids from ${first} on are used; upgrade the other servers, which can then report a free one`,
+    `server_id_used: the ${IDS_TRIED_MAX} ids from ${first} on are used; upgrade the other servers, which can then report a free id`,
   );
 }
 
@@ -86,7 +86,7 @@ async function change(
     if (isMade(topology)) return topology;
     if (isDropped) {
       throw new FailedError(
-        `request_dropped: request ${pending!.request} was rejected or has expired; run this again to ask anew`,
+        `request_dropped: request ${pending!.request} was rejected or has expired; run this again to make a new request`,
       );
     }
     if (pending === null) progress.step(what);
@@ -133,13 +133,13 @@ async function outcomeOf(
     if (error instanceof ClientError && ['unavailable', 'outcome_unknown'].includes(error.code)) {
       throw new FailedError('the other servers have not confirmed the change', {
         cause: error,
-        hint: "they must be able to commit without this one, which 'evenkeel status' shows; then run this again",
+        hint: "check with 'evenkeel status' that they can commit without this server, then run this again",
       });
     }
     // An earlier attempt whose response was lost may have made the change.
     if (!['member_exists', 'member_unknown'].includes(reason) || !(await isMade())) throw error;
   }
-  return { waitsFor: 'the registry has yet to show it' };
+  return { waitsFor: 'the registry does not show the change yet' };
 }
 
 async function isWaiting(client: ChangeContext['client'], request: number): Promise<boolean> {

@@ -54,7 +54,7 @@ export async function replaceServer(options: ReplaceOptions): Promise<number> {
   if (folder !== null) await assertBlank(folder, keepsData);
   if (hasSuccessor && hasVoted(before, holderId)) {
     throw new FailedError(
-      `disk_replaced: server ${holderId} has replaced server ${formerId}, and has had data since; if that is lost too, run 'evenkeel member replace ${holderId}'`,
+      `disk_replaced: server ${holderId} has replaced server ${formerId}, and has stored data since; if that data is lost too, run 'evenkeel member replace ${holderId}'`,
     );
   }
   if (!isConfigured) assertRewritable(file, config);
@@ -80,7 +80,7 @@ function checkedHolder(
   peerAddress: string,
 ): number | undefined {
   if (clusterId !== config.clusterId) {
-    throw new MisuseError(`${file} is of cluster ${config.clusterId}, but ${clusterId} answers`);
+    throw new MisuseError(`${file} is for cluster ${config.clusterId}, but ${clusterId} answers`);
   }
   const former = servers.find(({ id }) => id === formerId);
   const holder = servers.find((server) => server.peerAddress === peerAddress);
