@@ -44,7 +44,7 @@ groups:
         labels: { severity: ticket }
         annotations:
           runbook_url: docs/operate/alerts.md#firstcityalone
-          summary: "{{ $labels.job }} {{ $labels.cluster }} commits without its far server"
+          summary: "{{ $labels.job }} {{ $labels.cluster }} commits in its first city alone, without the far server in the second city"
       - alert: EvenkeelMoneyOnItsWay
         expr: max by (job, cluster, unit) (evenkeel_unit_oldest_crossing_age_seconds) > 5
         for: 10s
@@ -134,7 +134,7 @@ groups:
         labels: { severity: ticket }
         annotations:
           runbook_url: docs/operate/alerts.md#fillsup
-          summary: "{{ $labels.instance }} runs out of room ({{ $labels.resource }}) in less than 90 days"
+          summary: "{{ $labels.instance }} runs out of capacity ({{ $labels.resource }}) in less than 90 days"
       - alert: EvenkeelServerDown
         expr: up{job=~"evenkeel.*"} == 0
         for: 1m
@@ -206,7 +206,7 @@ groups:
         labels: { severity: ticket }
         annotations:
           runbook_url: docs/operate/alerts.md#auditbehind
-          summary: "{{ $labels.instance }} has no new checkpoint of audit log {{ $labels.log }}"
+          summary: "{{ $labels.instance }} has no new signed checkpoint of audit log {{ $labels.log }}"
       - alert: EvenkeelAccessLogFailing
         expr: evenkeel_access_log_failing == 1
         for: 1m
@@ -228,7 +228,7 @@ groups:
         labels: { severity: ticket, job: "{{ $labels.server_group }}" }
         annotations:
           runbook_url: docs/operate/alerts.md#securitysettingsdiffer
-          summary: "The servers differ in {{ $labels.setting }}: 'evenkeel status' names them"
+          summary: "The servers differ in {{ $labels.setting }}: 'evenkeel status' shows which servers"
       - alert: EvenkeelServerAiling
         expr: evenkeel_ailing == 1
         for: 1m
@@ -262,7 +262,7 @@ groups:
         labels: { severity: ticket, job: "{{ $labels.server_group }}" }
         annotations:
           runbook_url: docs/operate/alerts.md#farservernotpromotable
-          summary: "No far server of {{ $labels.server_group }} {{ $labels.cluster }} could be promoted: 'evenkeel status' says why"
+          summary: "No far server of {{ $labels.server_group }} {{ $labels.cluster }} could be promoted if the first city were lost: 'evenkeel status' says why"
       - alert: EvenkeelFarServerBehind
         expr: min by (job, cluster) (evenkeel_promotion_loss_seconds) > 1
         for: 1m
@@ -311,7 +311,7 @@ groups:
         labels: { severity: page }
         annotations:
           runbook_url: docs/operate/alerts.md#dayoverdue
-          summary: "Ledger {{ $labels.ledger }} has not closed a day that has ended: repayments are refused an hour after its midnight"
+          summary: "Ledger {{ $labels.ledger }} has not closed a business day that has ended: repayments are refused from an hour after that day's midnight"
       - alert: EvenkeelInstitutionUnreadable
         expr: max by (job, cluster, ledger) (last_over_time(evenkeel_institution_unreadable[2m])) > 0
         for: 15m
@@ -357,4 +357,4 @@ groups:
         labels: { severity: ticket }
         annotations:
           runbook_url: docs/operate/alerts.md#witnessoverdue
-          summary: "The witness {{ $labels.witness }} has cosigned nothing for three intervals"
+          summary: "The witness {{ $labels.witness }} has cosigned no checkpoint for three intervals of its job"

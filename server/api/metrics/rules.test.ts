@@ -134,7 +134,12 @@ const SCENES: Readonly<Record<string, readonly Scene[]>> = {
       what: 'a far server that stays away',
       series: { [`evenkeel_arbiter_both{${a}}`]: '0' },
       at: '6m',
-      sounds: [[{ ...JOB, ...TICKET }, 'evenkeel  commits without its far server']],
+      sounds: [
+        [
+          { ...JOB, ...TICKET },
+          'evenkeel  commits in its first city alone, without the far server in the second city',
+        ],
+      ],
     },
     { what: 'both cities', series: { [`evenkeel_arbiter_both{${a}}`]: '1' }, at: '6m', sounds: [] },
   ],
@@ -385,7 +390,7 @@ const SCENES: Readonly<Record<string, readonly Scene[]>> = {
       sounds: [
         [
           { ...AT_A, resource: 'disk', ...TICKET },
-          'a runs out of room (disk) in less than 90 days',
+          'a runs out of capacity (disk) in less than 90 days',
         ],
       ],
     },
@@ -524,7 +529,7 @@ const SCENES: Readonly<Record<string, readonly Scene[]>> = {
       },
       sounds: ['3', '4'].map((log) => [
         { ...AT_A, log, ...TICKET },
-        `a has no new checkpoint of audit log ${log}`,
+        `a has no new signed checkpoint of audit log ${log}`,
       ]),
     },
     {
@@ -571,7 +576,7 @@ const SCENES: Readonly<Record<string, readonly Scene[]>> = {
       sounds: [
         [
           { ...JOB, ...TICKET, setting: 'access.administrators' },
-          "The servers differ in access.administrators: 'evenkeel status' names them",
+          "The servers differ in access.administrators: 'evenkeel status' shows which servers",
         ],
       ],
     },
@@ -648,7 +653,7 @@ const SCENES: Readonly<Record<string, readonly Scene[]>> = {
       sounds: [
         [
           { ...JOB, ...TICKET },
-          "No far server of evenkeel  could be promoted: 'evenkeel status' says why",
+          "No far server of evenkeel  could be promoted if the first city were lost: 'evenkeel status' says why",
         ],
       ],
     },
@@ -740,7 +745,7 @@ const SCENES: Readonly<Record<string, readonly Scene[]>> = {
       sounds: [
         [
           { ...JOB, ledger: '978', ...PAGE },
-          'Ledger 978 has not closed a day that has ended: repayments are refused an hour after its midnight',
+          "Ledger 978 has not closed a business day that has ended: repayments are refused from an hour after that day's midnight",
         ],
       ],
     },
@@ -850,7 +855,12 @@ const SCENES: Readonly<Record<string, readonly Scene[]>> = {
       'evenkeel_witness_interval_seconds{witness="w"}': `${interval}${end}`,
     },
     sounds: isOverdue
-      ? [[{ witness: 'w', ...TICKET }, 'The witness w has cosigned nothing for three intervals']]
+      ? [
+          [
+            { witness: 'w', ...TICKET },
+            'The witness w has cosigned no checkpoint for three intervals of its job',
+          ],
+        ]
       : [],
   })),
 };
