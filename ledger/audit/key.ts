@@ -68,7 +68,7 @@ export function parseVerifierKey(text: string): VerifierKey {
     throw new AuditError('bad_key', `'${text}' is not a verifier key of a known type`);
   }
   const key = verifierKey(name, type, new Uint8Array(bytes.subarray(1)));
-  if (hexId(key.id) !== id) throw new AuditError('bad_key', `'${text}': its key id is wrong`);
+  if (hexId(key.id) !== id) throw new AuditError('bad_key', `'${text}': the id does not match`);
   return key;
 }
 
