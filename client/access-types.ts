@@ -89,7 +89,10 @@ export interface Grants {
   readonly fourEyesStrict?: boolean;
   /** All grants, sorted by name, role and ledger. */
   readonly grants: readonly Grant[];
-  /** The administrators that are named in the answering server's configuration, and still count. */
+  /**
+   * The administrators that the answering server's configuration names. A name is left out if it
+   * was revoked, or if a server has dropped it and no majority of the servers lists it any more.
+   */
   readonly configuredAdministrators: readonly string[];
   /** The names in each server's configuration. `ignoredNames` were revoked, or most servers have dropped them. */
   readonly serverAdministrators?: readonly {

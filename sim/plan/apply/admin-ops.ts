@@ -23,8 +23,8 @@ type Change = LayoutChange | Extract<ClusterChange, { change: 'addServer' | 'rem
 type NextChange = (refusals: number) => Change | null;
 
 /**
- * The issuer of a command that is retried. `isWanted` says whether to keep retrying, and `taken` is
- * called once all of the command was accepted.
+ * The issuer of a command that is retried. `isWanted` says whether to keep retrying, and `accepted`
+ * is called once the cluster has accepted every change that the command consists of.
  */
 export interface OpIssuer {
   isWanted(): boolean;

@@ -7,7 +7,10 @@ import type { World } from '../../world/world.ts';
 import type { Fault } from '../faults.ts';
 import type { Supervisor } from './supervisor.ts';
 
-/** Interval at which a clone dials its peers. */
+/**
+ * Interval at which a clone tries to connect to the other servers. A clone is a second instance of
+ * a server, which the fault `clone` boots from a snapshot of that server's volume.
+ */
 const DIAL_US = 500_000;
 
 /** What the faults `restore` and `clone` need from the injector. */
