@@ -8,7 +8,7 @@ export const audit = presetOnOneCore({
     accounts: ONE_CORE_ACCOUNTS,
     rounds: whole(
       '--rounds',
-      'measurements of 32,768 transfers; the median counts',
+      'number of measurements, of 32,768 transfers each; the median is reported',
       21,
       [1, 10_000],
     ),

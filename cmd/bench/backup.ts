@@ -14,7 +14,7 @@ export const backup = preset({
     perSecond: whole('--rate', 'transfers a second throughout', 1_000, [1, 100_000]),
     recordsPerSecondMax: whole('--max-rate', "as for 'backup'", null, [10_000, 1_000_000_000]),
     rounds: whole('--rounds', 'rounds, each with and without a backup running', 7, [1, 100]),
-    seconds: whole('--seconds', 'the least time that each half of a round takes', 18, [1, 600]),
+    seconds: whole('--seconds', 'minimum length of each half of a round', 18, [1, 600]),
     ...LOAD,
   },
   run: benchBackup,

@@ -57,12 +57,12 @@ const transfers = preset({
     const { latencyPerSecond, seconds, batch } = options;
     if (latencyPerSecond !== null && latencyPerSecond * seconds < batch) {
       throw new MisuseError(
-        `--rate ${latencyPerSecond} fills no request of ${batch} in ${seconds} s; raise it, or lower --batch`,
+        `--rate ${latencyPerSecond} is too low to fill one request of ${batch} transfers in ${seconds} s; raise --rate, or lower --batch`,
       );
     }
     if (options.notes && batch > NOTED_BATCH_MAX) {
       throw new MisuseError(
-        `a request holds ${NOTED_BATCH_MAX} transfers with such notes; lower --batch`,
+        `with --notes, a request holds at most ${NOTED_BATCH_MAX} transfers; lower --batch`,
       );
     }
     return benchTransfers(options);

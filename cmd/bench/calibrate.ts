@@ -22,7 +22,7 @@ export const calibration = preset({
     ),
     scale: flag(
       '--scale <share>',
-      "a factor for all CPU costs, to correct for a busy machine: the CPU time that 'bench' reports when it is idle, divided by what it reports now",
+      "a factor for all CPU costs, to correct for a busy machine. Use the CPU time that 'bench' reports on the idle machine, divided by the CPU time that it reports now",
       1,
       parseScale,
     ),

@@ -17,7 +17,7 @@ export const catchUp = preset({
       1_024,
       [1, 1_048_576],
     ),
-    perSecond: whole('--rate', 'transfers a second meanwhile', 2_000, [1, 100_000]),
+    perSecond: whole('--rate', 'transfers a second during the catch-up', 2_000, [1, 100_000]),
     ...LOAD,
   },
   run: benchCatchUp,

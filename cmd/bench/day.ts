@@ -24,24 +24,24 @@ export const day = preset({
     ),
     dueShare: flag(
       '--due <share>',
-      `share of them that each round charges (default: ${DUE_DEFAULT} borrowers, or all that a round can have)`,
+      `share of the borrowers that each round charges (default: ${DUE_DEFAULT} borrowers, at most --borrowers divided by --rounds)`,
       null,
       parseShare,
     ),
-    perSecond: whole('--rate', 'requests of customers a second throughout', 2_000, [1, 20_000]),
+    perSecond: whole('--rate', 'customer requests a second, throughout', 2_000, [1, 20_000]),
     crossings: flag(
       '--crossings <share>',
-      'share of their transfers between units, 0 to 1',
+      'share of customer transfers that go between units, 0 to 1',
       0.1,
       parseShare,
     ),
     rounds: whole(
       '--rounds',
-      'rounds, each with customers alone and during reading, charging and cuts',
+      'number of rounds; each measures customer latency with no other work, and while loans are read, interest is charged and cuts are taken',
       3,
       [1, ROUNDS_MAX],
     ),
-    seconds: whole('--seconds', 'how long customers are alone in a round', 5, [1, 60]),
+    seconds: whole('--seconds', 'time in each round with only customer requests', 5, [1, 60]),
     units: UNITS,
     checks: toggle('--no-check', "leave out the 'day check' at the end"),
   },
@@ -56,7 +56,7 @@ function planOf(borrowers: number, rounds: number, dueShare: number | null): Day
   const due = dueShare === null ? Math.min(DUE_DEFAULT, dueMax) : Math.round(dueShare * borrowers);
   if (due >= 1 && due <= dueMax) return { borrowers, due, rounds };
   throw new MisuseError(
-    `--due makes ${due} borrowers due, and each of ${rounds} rounds needs 1 to ${dueMax} of its own; change --due or --rounds`,
+    `--due makes ${due} borrowers due in each round, but with ${rounds} rounds it must be 1 to ${dueMax}, because no borrower is charged twice; change --due or --rounds`,
   );
 }
 

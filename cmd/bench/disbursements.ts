@@ -6,7 +6,7 @@ export const disbursements = preset({
   name: 'disbursements',
   flags: {
     perSecond: whole('--rate', 'loans a second', 500, [1, 100_000]),
-    seconds: whole('--seconds', 'how long; the zone is lost after a third of it', 30, [3, 3_600]),
+    seconds: whole('--seconds', 'run time; the zone is lost after a third of it', 30, [3, 3_600]),
     units: whole('--units', 'number of units (shards), at least 3', 4, [3, 64]),
   },
   run: benchDisbursements,

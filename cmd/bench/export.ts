@@ -9,7 +9,7 @@ export const exportBooks = preset({
     units: UNITS,
     accounts: whole(
       '--accounts',
-      'how many accounts share them; one more in each unit pays each of its own once',
+      'number of customer accounts; each also gets one deposit from a funding account in its unit',
       10_000,
       ACCOUNTS_RANGE,
     ),

@@ -43,9 +43,9 @@ export function register(bench: Command): void {
       'seed for the faults, their targets and times, and the load (default: a new one)',
     )
     .option('--from <n>', 'the first round; with --rounds 1, only that round runs', '1')
-    .option('--kinds <list>', `kinds of fault, with commas, or all:\n${kinds}`, 'all')
+    .option('--kinds <list>', `kinds of fault, separated by commas, or all:\n${kinds}`, 'all')
     .option('--units <n>', 'number of units (shards)', '4')
-    .option('--rate <n>', "transfers a second of each of the three zones' clients")
+    .option('--rate <n>', 'transfers a second from the client in each of the three zones')
     .option('--keep <dir>', "keep the servers' data and logs in this folder")
     .option('--report <file>', 'write an HTML report with charts')
     .option('--json', 'print one line of JSON')

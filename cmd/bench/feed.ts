@@ -10,13 +10,13 @@ export const feed = preset({
       add: (command: Command) =>
         command.argument(
           '<target...>',
-          "as for 'feed', with its flags after --; the events stay in it",
+          "the feed's target, as for 'feed'; put the feed's flags after --. The benchmark's events stay in the target",
         ),
       read: ({ args }: Command) => args,
     },
     rounds: whole(
       '--rounds',
-      'rounds, each with the ledger alone and beside a stalled target',
+      'number of rounds; each measures the ledger without a feed, and with a feed whose target is stalled',
       4,
       [1, 100],
     ),
@@ -28,7 +28,7 @@ export const feed = preset({
     ),
     rate: whole(
       '--rate',
-      'transfers a second that the feed follows first',
+      "transfers a second at which the feed's lag is measured, before it is measured at the highest rate",
       10_000,
       [1_000, 1_000_000],
     ),

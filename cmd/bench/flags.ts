@@ -86,13 +86,13 @@ export const LOAD = { units: UNITS, accounts: accounts(1_000_000) };
 export const SMALL_LOAD = { units: UNITS, accounts: accounts(10_000) };
 export const CROSSINGS = flag(
   '--crossings <share>',
-  'share of transfers between units, 0 to 1 (default: that of random pairs, 0.75 with four units)',
+  'share of transfers between units, 0 to 1 (default: accounts are paired at random, which gives 0.75 with four units)',
   null,
   parseShare,
 );
 export const COALESCING = toggle(
   '--no-bundles',
-  'one message for each single transfer, as generated clients send',
+  'send each single transfer in its own message, as generated gRPC clients do',
 );
 export const JSON_LINE = toggle('--json', 'print one line of JSON');
 export const COMMON_FLAGS = {

@@ -5,7 +5,7 @@ import { preset } from './preset.ts';
 export const institutions = preset({
   name: 'institutions',
   flags: {
-    institutions: whole('--institutions', 'how many', 1_000, [2, 4_000]),
+    institutions: whole('--institutions', 'number of institutions', 1_000, [2, 4_000]),
   },
   run: (options) => benchInstitutions({ ...options, units: 4 }),
   describe,

@@ -9,7 +9,7 @@ export const machine = presetOnOneCore({
     batches: whole('--batches', 'batches of each kind that are timed', 200, [4, 100_000]),
     growTo: whole(
       '--grow-to',
-      'accounts, and transfers, that a new machine grows to',
+      'number of accounts, and of transfers, to which an empty state machine is grown',
       2_000_000,
       [1_024, 50_000_000],
     ),

@@ -7,12 +7,12 @@ import { count, latencyText, preset } from './preset.ts';
 export const overload = preset({
   name: 'overload',
   flags: {
-    times: whole('--times', 'how many times the highest rate is asked for', 3, [1, 100]),
-    clients: whole('--clients', 'large clients that ask for it', 24, [2, 1_000]),
-    seconds: whole('--seconds', 'how long', 60, [1, 3_600]),
+    times: whole('--times', 'the offered load, as a multiple of the highest rate', 3, [1, 100]),
+    clients: whole('--clients', 'number of large clients that send this load', 24, [2, 1_000]),
+    seconds: whole('--seconds', 'how long the overload lasts', 60, [1, 3_600]),
     cores: flag(
       '--cores <n>',
-      'processors that all servers have together, such as 0.4; needs root',
+      'limit all servers together to N cores, such as 0.4; needs root',
       null,
       parseCores,
     ),

@@ -65,7 +65,7 @@ export const peers = preset({
   flags: {
     tigerbeetle: flag(
       '--tigerbeetle <path>',
-      "compare with TigerBeetle: its server's program",
+      "compare with TigerBeetle; PATH is its server's executable",
       null,
       asGiven,
     ),
@@ -80,7 +80,7 @@ export const peers = preset({
     ),
     replicas: flag(
       '--replicas <list>',
-      '1, 3 or both (default: 3, and both with --sqlite)',
+      'numbers of replicas: 1, 3 or 1,3 (default: 3, or 1,3 with --sqlite)',
       null,
       choicesOf([1, 3] as const),
     ),
@@ -88,7 +88,7 @@ export const peers = preset({
     seconds: whole('--seconds', 'how long a run takes', 60, [1, 600]),
     rates: flag(
       '--rates <list>',
-      'transfers a second of open loops, which run with callers or one; or none',
+      "fixed rates, in transfers a second, at which latency is measured (open loop), or 'none'; needs the workload 'callers' or 'one'",
       '100,1000,10000',
       parseRates,
     ),
@@ -103,13 +103,13 @@ export const peers = preset({
     crossings: CROSSINGS,
     units: flag(
       '--units <n>',
-      'number of units (shards); 1+3 adds three spare units to one, and a list such as 4,1 compares each with the same runs of the other systems',
+      'number of units (shards). 1+3 means one busy and three spare units. A list such as 4,1 compares each layout with the same runs of the other systems',
       4,
       parseUnits,
     ),
     accounts: LOAD.accounts,
     ...COMMON_FLAGS,
-    markdown: toggle('--markdown', 'the tables as Markdown', ['json']),
+    markdown: toggle('--markdown', 'print the tables as Markdown', ['json']),
     page: HTML_OUT,
   },
   run: (options) => {
@@ -147,7 +147,9 @@ function planOf(flags: PlanFlags): PeersPlan {
     const [even = 1, spareUnits] = text.split('+').map(Number);
     if (spareUnits === undefined) return layoutOf(even, flags.accounts, flags.crossings);
     if (flags.crossings !== null)
-      throw new MisuseError('--crossings needs even units: leave it out, or the spare units');
+      throw new MisuseError(
+        '--crossings needs even units: leave out --crossings, or give --units without spare units',
+      );
     return spareLayoutOf({ units: even + spareUnits, spareUnits }, flags.accounts);
   });
   return {

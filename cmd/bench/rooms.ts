@@ -16,7 +16,7 @@ export const rooms = preset({
     perSecond: whole('--rate', 'transfers a second', 1_000, [1, 20_000]),
     seconds: whole(
       '--seconds',
-      'how long each of the three phases without moves takes',
+      'length of each of the three phases in which no replica moves',
       10,
       [1, 120],
     ),

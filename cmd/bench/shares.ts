@@ -7,14 +7,14 @@ import { count, latencyText, preset } from './preset.ts';
 export const shares = preset({
   name: 'shares',
   flags: {
-    batch: whole('--batch', 'transfers a request of the greedy client', BATCH_MAX, [1, BATCH_MAX]),
+    batch: whole('--batch', 'batch size of the greedy client', BATCH_MAX, [1, BATCH_MAX]),
     rate: whole(
       '--rate',
       "transfers a second that the greedy client's grant allows",
       null,
       [100, 10_000_000],
     ),
-    rounds: whole('--rounds', 'how many times each of the two is measured', 3, [1, 100]),
+    rounds: whole('--rounds', 'how many times each measurement is repeated', 3, [1, 100]),
     seconds: whole('--seconds', 'how long each measurement takes', 10, [1, 3_600]),
     ...SMALL_LOAD,
   },

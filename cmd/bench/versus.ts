@@ -9,7 +9,7 @@ import { count, preset } from './preset.ts';
 export const versus = preset({
   name: 'versus',
   flags: {
-    otherMain: flag('--checkout <dir>', 'the other checkout, with its packages', '.', mainIn),
+    otherMain: flag('--checkout <dir>', 'the other checkout, after npm ci', '.', mainIn),
     batch: whole(
       '--batch',
       'transfers a request; 1 = single transfers on streams (default: 8190, or 1 with --no-bundles)',
@@ -19,13 +19,13 @@ export const versus = preset({
     bundles: COALESCING,
     ...LOAD,
     crossings: CROSSINGS,
-    rounds: whole('--rounds', 'how many times each of the two is measured', 4, [2, 1_000]),
+    rounds: whole('--rounds', 'how many times each checkout is measured', 4, [2, 1_000]),
     seconds: whole('--seconds', 'how long each measurement takes', 30, [1, 3_600]),
   },
   run: (options) => {
     const batch = options.batch ?? (options.bundles ? BATCH_MAX : 1);
     if (batch > 1 && !options.bundles) {
-      throw new MisuseError('--no-bundles is about single transfers: leave out --batch');
+      throw new MisuseError('--no-bundles applies only to single transfers: leave out --batch');
     }
     return benchVersus({ ...options, batch });
   },

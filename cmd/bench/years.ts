@@ -8,7 +8,7 @@ import { preset } from './preset.ts';
 export const years = preset({
   name: 'years',
   flags: {
-    windows: whole('--windows', 'windows of history', 10, [2, 1_000]),
+    windows: whole('--windows', 'number of windows (periods of history)', 10, [2, 1_000]),
     transfers: whole('--transfers', 'transfers in each window', 200_000, [1, 10_000_000]),
     ...SMALL_LOAD,
     page: HTML_OUT,

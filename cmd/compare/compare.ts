@@ -16,8 +16,9 @@ const WAIT_SECONDS = 60;
 const HELP = `
 Give columns by name or, if the file has no header, by number, starting at 1.
 
-Only posted amounts count. Daily balances show between which days a difference
-arose. A transfer whose amount fits is named as a suspect, which is no proof.
+Only posted amounts are compared. If the files have a balance for each day, the
+report shows between which days a difference arose. A transfer whose amount
+would explain the difference is named as a suspect; this is a hint, not proof.
 Mistakes that cancel out within a day go unnoticed.
 
 Exit codes:
@@ -34,25 +35,25 @@ const half = (flags: string, description: string) =>
 
 export function register(program: Command): void {
   const numberIn = ['id', 'party', 'user-data-128', 'user-data-64', 'user-data-32'];
-  const byFile = '(default: detected, if the files leave no doubt)';
+  const byFile = '(default: detected, if the files are unambiguous)';
   const command = program
     .command('compare <file...>')
     .requiredOption('--ledger <ledger>', 'number or currency of the ledger, such as 978 or EUR')
-    .option('--account-column <column>', "the account's number in the old core", 'account')
-    .option('--balance-column <column>', 'its balance at the end of the day', 'balance')
-    .option('--side-column <column>', "the balance's side, such as C or D")
-    .addOption(half('--debit-column <column>', 'debit balances, if the sides have a column each'))
-    .addOption(half('--credit-column <column>', 'credit balances, if the sides have a column each'))
-    .option('--day-column <column>', 'the day', 'day')
+    .option('--account-column <column>', 'column with the old account number', 'account')
+    .option('--balance-column <column>', 'column with the balance at the end of the day', 'balance')
+    .option('--side-column <column>', "column with the balance's side, such as C or D")
+    .addOption(half('--debit-column <column>', 'column with debit balances only'))
+    .addOption(half('--credit-column <column>', 'column with credit balances only'))
+    .option('--day-column <column>', "column with the balance's date", 'day')
     .addOption(
       new Option(
         '--day <date>',
-        "the day of all rows, if no column has it; 'now' compares with the current balances",
+        "the date of all rows, if no column has it; 'now' compares with the current balances",
       ).conflicts('dayColumn'),
     )
-    .option('--currency-column <column>', 'leave out rows of other currencies');
+    .option('--currency-column <column>', 'column with the currency; other currencies are skipped');
   withCsvFormat(command, 'gbk, big5 or windows-1250', byFile)
-    .option('--minor-units', 'balances count minor units, such as cents')
+    .option('--minor-units', 'balances are written in minor units, such as cents')
     .addOption(
       choice('--positive <side>', 'the side of balances without a minus sign', [
         'credit',
@@ -62,13 +63,13 @@ export function register(program: Command): void {
     .addOption(
       choice(
         '--number-in <field>',
-        'the field of an account that holds its old number',
+        "the field of the ledger's accounts that holds the old account number",
         numberIn,
       ).default('id'),
     )
-    .option('--code <codes>', "only the ledger's accounts of these codes, such as 2010,2020")
-    .option('--accounts <ranges>', 'only these old numbers, such as 1000-1999,5000')
-    .option('--listed-only', "don't look for accounts with money that the files leave out")
+    .option('--code <codes>', 'compare only accounts with these codes, such as 2010,2020')
+    .option('--accounts <ranges>', 'compare only these old account numbers, such as 1000-1999,5000')
+    .option('--listed-only', "don't report accounts that have a balance but are not in the files")
     .option(
       '--time-zone <zone>',
       "the old core's time zone, such as Europe/Prague or +08:00",
@@ -82,11 +83,11 @@ export function register(program: Command): void {
     .addOption(
       choice(
         '--day-by <field>',
-        "the field that gives a transfer's day; in user data it is written as 20260131",
+        "the field that holds a transfer's day; in user-data-32, a day is written as 20260131",
         ['time', 'user-data-32'],
       ).default('time'),
     )
-    .option('--tolerance <amount>', 'balances this far apart still agree', '0')
+    .option('--tolerance <amount>', 'the largest difference that still counts as agreement', '0')
     .addHelpText('after', HELP);
   withConnection(command, WAIT_SECONDS).action(async (files: string[], flags: CompareFlags) => {
     try {

@@ -100,7 +100,7 @@ async function fill(
   const notes = await readBalances(files, form, (old) => {
     if (old.day > lastDay) {
       const problem = `the day ${formatDay(old.day)} lasts until ${timeText(ends.endOf(old.day))}`;
-      const todo = 'compare it afterwards or with --day now, or check --day-ends and --time-zone';
+      const todo = 'compare after that time or with --day now, or check --day-ends and --time-zone';
       throw new FileError(files[old.file]!, old.line, `${problem}: ${todo}`);
     }
     if (isWanted(old.account)) sheet.addBalance(old);
@@ -114,11 +114,11 @@ async function fill(
   if (empty !== undefined)
     throw new FileError(empty, null, `has no balance in ${form.ledger.currency}`);
   sheet.sort();
-  if (sheet.span() === null) throw new MisuseError('--accounts: the files have none of these');
+  if (sheet.span() === null) throw new MisuseError('--accounts: none of them is in the files');
   const [one, other] = sheet.contradiction() ?? [];
   if (one === undefined || other === undefined) return;
   const what = `account ${formatId(one.account)} has another balance for ${formatDay(one.day)}`;
-  const todo = 'keep one row for an account and day, or give --currency-column';
+  const todo = 'keep one row per account and day, or give --currency-column';
   const problem = `${what} in ${files[one.file]}:${one.line}: ${todo}`;
   throw new FileError(files[other.file]!, other.line, problem);
 }

@@ -27,7 +27,7 @@ interface Skipped {
 
 /** Adds `drill all`, which simulates every built-in drill in a pool of child processes. */
 export function register(drill: Command): void {
-  const command = drill.command('all').option('--jobs <n>', 'processes at a time', '2');
+  const command = drill.command('all').option('--jobs <n>', 'number of parallel processes', '2');
   addPlanFlags(command).action((flags: Flags) => interruptible((signal) => all(flags, signal)));
 }
 

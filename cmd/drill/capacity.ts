@@ -36,19 +36,19 @@ const LATENCY_LOAD = 0.7;
 export function register(drill: Command): void {
   drill
     .command('capacity')
-    .option('--cores <n>', 'servers and clients share one machine of so many cores, and its disk')
+    .option('--cores <n>', 'all servers and clients share one machine with N cores and one disk')
     .option(
       '--topology <servers>',
       'servers in each of three or five zones, such as 2-2-2, 3-3-3 or 6-6-6',
       '1-1-1',
     )
-    .option('--no-full-replica', 'no server holds every unit')
+    .option('--no-full-replica', 'place the replicas so that no server holds every unit')
     .option('--clients <n>', 'client processes that share the load', '1')
-    .option('--units <n>', 'number of even units; 1 comes nearest to the default layout', '4')
+    .option('--units <n>', 'number of even units (shards); 1 is closest to the default layout', '4')
     .option('--batch <n>', 'transfers a request, up to 8190', '1')
     .option(
       '--crossings <share>',
-      'share of transfers between units, 0 to 1 (default: random pairs)',
+      'share of transfers between units, 0 to 1 (default: accounts are paired at random)',
     )
     .option('--p99 <time>', 'the limit for the 99th percentile of latency', '500ms')
     .option('--duration <time>', 'how long each rate is tried', '2s')

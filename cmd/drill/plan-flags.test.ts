@@ -61,6 +61,6 @@ it('upgrades a cluster that has spare units', () => {
 
 it('refuses to grow a cluster that has no spare unit', () => {
   expect(() => drillPlan(drillOf('grow'), { seed: '1', units: '4' })).toThrow(
-    'needs one busy unit',
+    'needs exactly one busy unit',
   );
 });

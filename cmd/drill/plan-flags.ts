@@ -39,7 +39,7 @@ export function addPlanFlags(command: Command): Command {
     .option('--units <n>', 'number of units (shards)')
     .option('--spare-units <n>', "how many of the units are spare, as for 'init'")
     .option('--topology <servers>', 'servers in each zone: 1-1-1, 2-2-1, 3-3-3 or 1-1-1-1-1')
-    .option('--weights <shares>', 'leader weights of hz1, hz2 and sh1: 1:1:0 or 1:1:1')
+    .option('--weights <shares>', 'leader weights of the zones hz1, hz2 and sh1: 1:1:0 or 1:1:1')
     .option('--survive <what>', 'the loss that each commit survives: zone or city');
   return addClusterFlags(command);
 }
@@ -106,7 +106,7 @@ export function drillPlan(
     if (why !== null) throw new UnfitError(drill.name, why);
   } else if (drill.spareUnits !== undefined && plan.units - 1 !== plan.spareUnits) {
     throw new MisuseError(
-      `${drill.name} needs one busy unit and spare ones: give --spare-units without --units`,
+      `${drill.name} needs exactly one busy unit, and all other units spare: give --spare-units without --units`,
     );
   }
   const { hypothesis: claim, bounds } = criteriaFor(drill, plan);

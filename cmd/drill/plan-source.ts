@@ -53,7 +53,7 @@ export function planOfFile(file: string, flags: PlanFlags, command: string): [Ru
   const fixed = ['duration', 'units', 'spareUnits', 'topology', 'weights', 'survive'] as const;
   const [refused] = flagTexts(flags, [...fixed, ...CLUSTER_FLAGS]);
   if (refused !== undefined)
-    throw new MisuseError(`${refused} does not change a plan: edit ${file} instead`);
+    throw new MisuseError(`${refused} can't be used with a plan file: edit ${file} instead`);
   const words = [COMMAND, 'drill', command, shellWord(file), ...flagTexts(flags, ['seed', 'rate'])];
   return [withSeedAndRate(planFrom(file), flags), words.join(' ')];
 }

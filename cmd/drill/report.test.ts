@@ -51,7 +51,7 @@ describe('drill report', () => {
 
   it.each<[string, (no: string) => string[], RegExp]>([
     ['a file that is not there', () => ['no.json'], /no\.json cannot be read/],
-    ['a file that is no record', (no) => [no], /no\.json: this is no saved run: format/],
+    ['a file that is no record', (no) => [no], /no\.json: this is not a saved run: format/],
     ['one page for two records', (no) => [no, no, '--output', 'x.html'], /give one record/],
     ['a page in no folder', (no) => [no, '--output', join(no, 'x')], /cannot be written/],
     ['a page in place of its record', (no) => [no, '--output', no], /is a record itself/],

@@ -25,14 +25,14 @@ export function register(drill: Command): void {
 
 function report(files: readonly string[], { json, output }: Flags): void {
   if (output !== undefined && files.length > 1) {
-    throw new MisuseError('--output names one page: give one record');
+    throw new MisuseError('--output names one HTML file: give one record, or omit --output');
   }
   const pages = files.map((file) => output ?? `${file.replace(/\.json$/, '')}.html`);
   for (const page of pages) checkWritable('the page', page);
   files.forEach((file, i) => {
     const page = pages[i]!;
     if (files.includes(page))
-      throw new MisuseError(`${page} is a record itself: name another page`);
+      throw new MisuseError(`${page} is a record itself: name another file with --output`);
     const result = reportFrom(file);
     writeFileSync(page, runPage(result));
     console.log(json ? jsonLine(result) : `${colouredVerdicts(reportText(result))}\npage: ${page}`);

@@ -33,7 +33,7 @@ export interface OutputFlags {
 export function register(drill: Command): void {
   const command = drill
     .command('run <name-or-file>')
-    .option('--plan <file>', 'write the plan to this new file, to edit it, and run nothing');
+    .option('--plan <file>', 'write the plan to this new file for editing, and run nothing');
   addOutputFlags(addPlanFlags(command)).action((name: string, flags: Flags) =>
     interruptible((signal) => run(name, flags, signal)),
   );

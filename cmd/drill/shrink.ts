@@ -19,7 +19,7 @@ interface Flags {
 export function register(drill: Command): void {
   drill
     .command('shrink <seed-or-file>')
-    .option('--output <file>', 'where the plan goes (default: stdout)')
+    .option('--output <file>', 'the file to write the smallest plan to (default: stdout)')
     .action((source: string, flags: Flags) =>
       interruptible((signal) => shrinkPlan(source, flags, signal)),
     );

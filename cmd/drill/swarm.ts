@@ -29,9 +29,9 @@ const TEXT_MAX = 500;
 const MODE_HELP: Readonly<Record<SwarmMode, string>> = {
   contended: 'in which all clients use the same few accounts',
   promotions: 'that end with a promotion',
-  splits: 'that split two cities with an arbiter',
-  horizons: 'that archive old rows',
-  disks: 'in which the disk of one server damages any pages',
+  splits: 'that cut the link between two cities, with an arbiter',
+  horizons: 'that archive old transfers',
+  disks: "in which one server's disk corrupts random pages",
   rollbacks: 'in which one server is restored from a snapshot, or cloned',
 };
 
@@ -39,10 +39,10 @@ const MODE_HELP: Readonly<Record<SwarmMode, string>> = {
 export function register(drill: Command): void {
   const command = drill
     .command('swarm')
-    .option('--seeds <n>', 'how many', '100')
+    .option('--seeds <n>', 'number of seeds to run', '100')
     .option('--from <n>', 'the first seed', '1')
-    .option('--jobs <n>', 'processes at a time', '2')
-    .option('--keep <dir>', 'where plans that fail are kept', 'drill-failures');
+    .option('--jobs <n>', 'number of parallel processes', '2')
+    .option('--keep <dir>', 'the folder in which failing plans are saved', 'drill-failures');
   const modes = Object.keys(MODE_HELP) as SwarmMode[];
   for (const [i, mode] of modes.entries()) {
     const option = new Option(`--${mode}`, `only small runs ${MODE_HELP[mode]}`);

@@ -227,7 +227,9 @@ describe('a custom plan', () => {
     expect(planFrom(file).topology).toMatchObject({ consensus: DEFAULT_TIMEOUTS });
     await expect(drill('flap', '--plan', file)).rejects.toThrow('EEXIST');
     expect(readFileSync(file, 'utf8')).toContain('zone-loss');
-    await expect(drill(file, '--units', '2')).rejects.toThrow('--units 2 does not change a plan');
+    await expect(drill(file, '--units', '2')).rejects.toThrow(
+      "--units 2 can't be used with a plan",
+    );
   });
 
   it('is only called safe without bounds, with its longest outage', async () => {

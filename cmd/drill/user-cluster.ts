@@ -32,11 +32,11 @@ export function addClusterFlags(command: Command): Command {
     .addOption(config.conflicts(['running', 'servers']))
     .option(
       '--running',
-      'take them from the running cluster, which is not changed; --servers implies it',
+      'take the layout and the timeouts from the running cluster, which is not changed; --servers implies it',
     )
     .option(
       '--round-trip <a:b=time>',
-      'the round trip between two of your zones or cities, such as paris:milan=18ms; repeatable',
+      'the round-trip time between two of your zones or cities, such as paris:milan=18ms; repeatable',
       (text: string, others: string[] | undefined) => [...(others ?? []), text],
     );
   return withServers(command);

@@ -22,13 +22,13 @@ export const TESTING_HELP: Readonly<Record<string, HelpText>> = {
   ],
   'drill live': [
     'run one drill on real processes',
-    'Run a drill or a plan file on real server processes on this machine. Unless --rate is given, the load of a drill is at most 1000 requests a second. The drills with an arbiter need a bucket, in which they leave a few small objects.',
+    'Run a drill or a plan file on real server processes on this machine. By default, a drill sends at most 1000 requests a second; --rate changes that. A drill with an arbiter needs a bucket (--arbiter), and leaves a few small objects in the bucket.',
     'drill live zone-loss-and-return --duration 30s',
     'drill live ours.json --rate 500',
   ],
   'drill all': [
     'run every drill once',
-    "Run every drill once in the simulator. On your cluster's layout, those that do not apply are skipped with the reason. Exits with 0 only if all checks pass.",
+    "Run every drill once in the simulator. On your cluster's layout, drills that do not apply are skipped, and the reason is printed. Exits with 0 only if all checks pass.",
     'drill all --jobs 4',
     'drill all --config config.json --duration 15s --rate 800',
   ],
@@ -39,7 +39,7 @@ export const TESTING_HELP: Readonly<Record<string, HelpText>> = {
   ],
   'drill replay': [
     'repeat a seed or a saved plan',
-    "Repeat the run of a seed of 'evenkeel drill swarm', or run a plan file.",
+    "Repeat the simulation that 'evenkeel drill swarm' ran for a seed, or run a plan file.",
     'drill replay 42',
     'drill replay drill-failures/swarm-42.json',
   ],
@@ -60,13 +60,13 @@ export const TESTING_HELP: Readonly<Record<string, HelpText>> = {
   ],
   bench: [
     'measure throughput and latency',
-    'Measure durable transfers a second, and their latency, on servers that the command starts on this machine. Its subcommands measure other things.',
+    'Measure durable transfers a second, and their latency, on servers that the command starts on this machine. Each subcommand is a separate benchmark.',
     'bench --seconds 10',
     'bench --batch 8190',
   ],
   'bench access': [
     'the cost of TLS and access control',
-    'Measure the throughput lost to TLS, to grants and to ranges of codes, and how soon a revocation takes effect.',
+    'Measure the throughput lost to TLS, to checking grants, and to grants that are limited to ranges of codes. Also measure how soon a revocation takes effect.',
     'bench access --rounds 4',
   ],
   'bench audit': [
@@ -116,17 +116,17 @@ export const TESTING_HELP: Readonly<Record<string, HelpText>> = {
   ],
   'bench growth': [
     'performance with large books',
-    'Measure throughput, reads, memory and start time with large books, against empty books or another checkout.',
+    'Measure throughput, reads, memory and start time with large books (many stored transfers). Compare the results with empty books, or with another checkout of Evenkeel.',
     'bench growth --transfers 2000000',
   ],
   'bench institutions': [
     'closing the day for many institutions',
-    'Open many institutions on three zones, and measure closing a day for one of them and then for all.',
+    'Open many institutions in a cluster of three zones. Measure how long it takes to close a day for one institution, and then for all.',
     'bench institutions --institutions 100',
   ],
   'bench loans': [
     'the CPU time of instalment loans',
-    "Measure a day's work for instalment loans against as many credit lines, and reading a loan in its last month against its first.",
+    'Compare end-of-day processing for instalment loans with the same number of credit lines. Also compare reading a loan in its last month with reading it in its first month.',
     'bench loans --loans 50000',
   ],
   'bench machine': [
@@ -136,7 +136,7 @@ export const TESTING_HELP: Readonly<Record<string, HelpText>> = {
   ],
   'bench overload': [
     'throughput under overload',
-    'Offer several times the highest rate. Measure the throughput that remains, and the latency of a small client.',
+    'Send several times the highest rate that the cluster can sustain. Measure the throughput that remains, and the latency of a small client.',
     'bench overload --times 3',
   ],
   'bench peers': [
@@ -151,17 +151,17 @@ export const TESTING_HELP: Readonly<Record<string, HelpText>> = {
   ],
   'bench shares': [
     'fairness between clients',
-    'Measure the latency of a small client, alone and beside a greedy one with 24 requests in flight.',
+    'Measure the latency of a small client: alone, and while a greedy client keeps 24 requests in flight.',
     'bench shares --rounds 2',
   ],
   'bench versus': [
     'a comparison with another checkout',
-    "Compare the throughput, and the servers' CPU time for each transfer, with those of another checkout of Evenkeel.",
+    "Compare this checkout of Evenkeel with another checkout, by throughput and by the servers' CPU time per transfer.",
     'bench versus --checkout ../other',
   ],
   'bench years': [
     'disk and recovery time as history grows',
-    'Book window after window, and archive each after the next. Measure the disk, a new replica, verify-books and a restore each time, and at last prove a transfer of the first window from the archive.',
+    'Book several periods of history (windows), and archive each window once the next one is booked. After each window, measure disk use and the cost of a new replica, of verify-books and of a restore. At the end, prove a transfer of the first window from the archive.',
     'bench years --report years.html',
   ],
 };

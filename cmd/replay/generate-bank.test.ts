@@ -74,8 +74,8 @@ describe('generate-bank', () => {
     [['--seed', '-1'], "--seed takes a whole number from 0 to 2^53 - 1, got '-1'"],
     [['--seed', '9007199254740993'], '--seed takes a whole number'],
     [['--seed', '1', '--rows', '1e3'], "--rows takes a whole number from 0 to 2^53 - 1, got '1e3'"],
-    [['--seed', '1', '--rows', '0'], 'rows are a whole number from 1'],
-    [['--seed', '1', '--rows', '5', '--accounts', '6'], 'from 1 to the rows, 5, got 6'],
+    [['--seed', '1', '--rows', '0'], 'rows must be a whole number from 1'],
+    [['--seed', '1', '--rows', '5', '--accounts', '6'], 'from 1 to the number of rows (5), got 6'],
     [['--seed', '1', '--sed', '2'], "unknown option '--sed'"],
     [['--seed', '1', 'extra'], 'too many arguments'],
   ])('%j is misuse: exit code 2, a reason, and nothing on stdout', (args, reason) => {

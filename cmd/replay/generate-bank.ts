@@ -23,8 +23,8 @@ export function register(program: Command): void {
   program
     .command('generate-bank')
     .requiredOption('--seed <n>', 'seed for all random choices, a whole number')
-    .option('--rows <n>', `transactions (default ${ROWS_DEFAULT})`)
-    .option('--accounts <n>', `customers' accounts (default ${ACCOUNTS_DEFAULT}, at most the rows)`)
+    .option('--rows <n>', `number of transactions (default ${ROWS_DEFAULT})`)
+    .option('--accounts <n>', `customer accounts (default ${ACCOUNTS_DEFAULT}, at most --rows)`)
     .option('--output <file>', 'where to write, gzipped if it ends in .gz (default: stdout)')
     .action(async (flags: Flags) => {
       const book = plan(flags);
