@@ -52,7 +52,7 @@ export function onCluster<T>(
 export function mustBeOnDisk(dataDir: string): void {
   if (isMemoryFileSystem(dataDir)) {
     throw new RangeError(
-      `${dataDir} is in memory: a sync costs nothing there. Name a folder on a disk`,
+      `${dataDir} is in memory, where a sync costs nothing, so the results would mislead. Name a folder on a disk`,
     );
   }
 }

@@ -86,7 +86,7 @@ async function measure(options: BenchOptions, cluster: LocalCluster): Promise<Be
   // Above the maximum rate, unanswered requests would pile up until memory runs out.
   if (latencyPerSecond > perSecond) {
     throw new RangeError(
-      `the servers took ${Math.floor(perSecond)} transfers a second at most, so ${latencyPerSecond} have no latency; ask for a lower rate`,
+      `the servers took ${Math.floor(perSecond)} transfers a second at most, so latency can't be measured at ${latencyPerSecond} a second; lower --rate`,
     );
   }
   progress(`latency at ${latencyPerSecond} a second, for ${seconds} s`);

@@ -41,7 +41,7 @@ export class CpuQuota {
       }
     }
     throw new RangeError(
-      `--cores needs Linux control groups, and the right to make one, as root has: ${problems.join('; ')}`,
+      `--cores needs Linux control groups, and permission to create one; run it as root: ${problems.join('; ')}`,
     );
   }
 

@@ -206,7 +206,7 @@ class LiveRun {
     }
     throw new EvenkeelError(
       'unavailable',
-      `not all leaders were in their zones after ${LEADERS_MS_MAX / 60_000} minutes, before any fault; the timeouts in consensus must be well above the round trips`,
+      `not all leaders were in their preferred zones after ${LEADERS_MS_MAX / 60_000} minutes, before any fault; the timeouts under 'consensus' must be well above the round-trip times`,
     );
   }
 

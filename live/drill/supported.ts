@@ -7,11 +7,11 @@ import type { RunPlan } from '../../sim/plan/plan.ts';
 const DURATION_MS_MAX = 3_600_000;
 const WHEN_ALONE_MS_MIN = 5_000;
 
-const DISK = 'disks of real processes cannot be made to do that by a drill';
+const DISK = 'a drill cannot inject this fault into real disks';
 const STREAM = 'servers communicate over streams, which neither reorder nor duplicate messages';
 const CLOCK = 'all processes on this machine have one clock';
 const VOLUME = 'a drill does not copy the volumes of real processes';
-const BUCKET = 'a drill cannot make a real bucket do that';
+const BUCKET = 'a drill cannot inject this fault into a real bucket';
 const RELEASE = 'all servers are started from this one release';
 
 /**
@@ -70,17 +70,20 @@ export function whyNotLive(plan: RunPlan): string[] {
   const problems: string[] = [];
   if (!isPlacedAsNew(plan))
     problems.push(
-      "real servers place their units as a new cluster does; write the plan out with 'drill run --plan', and delete its topology.layout",
+      "a live drill starts a new cluster, which can't reproduce this placement of units; write the plan out with 'drill run --plan', and delete its topology.layout",
     );
   if (durationMs > DURATION_MS_MAX)
-    problems.push(`it would take ${Math.round(durationMs / 60_000)} minutes; at most 60`);
+    problems.push(
+      `it would take ${Math.round(durationMs / 60_000)} minutes; at most 60 are allowed`,
+    );
   if (load.shape !== 'steady') problems.push(`load of the shape '${load.shape}' is simulated only`);
   if (load.surge !== undefined) problems.push('load with a surge is simulated only');
   const simulated = SIMULATED_ONLY.filter((part) => (load[part] ?? 0) > 0);
   if (simulated.length > 0) problems.push(`load with ${simulated.join(', ')} is simulated only`);
   if (load.patienceMs !== undefined)
     problems.push('clients with shorter timeouts are simulated only');
-  if (cores !== undefined) problems.push('real processes have the cores of this machine');
+  if (cores !== undefined)
+    problems.push(`"cores" is simulated only, because real processes use this machine's cores`);
   faults.forEach(({ what }, i) => {
     const why = whyNot(what);
     if (why !== null) problems.push(`faults[${i}] (${what.kind}): ${why}`);
@@ -103,6 +106,7 @@ function whyNot(what: Fault): string | null {
     return 'a drill cannot control when a commit of real books ends';
   if (what.kind === 'promote' && (what.whenAloneMs ?? Infinity) < WHEN_ALONE_MS_MIN)
     return "'promote --when-alone' waits at least 5 s, so the run must be longer";
-  if (isAdminOp(what)) return "'evenkeel bench rooms' changes the layout of real servers";
+  if (isAdminOp(what))
+    return "a live drill cannot change the layout; 'evenkeel bench rooms' does that on real servers";
   return NOT_LIVE[what.kind];
 }

@@ -187,7 +187,7 @@ export function clusterProblems(
   for (const name of names.filter((one) => servers.every(({ zone }) => zone !== one)))
     problems.push(`zones: give ${name} a server, or leave it out`);
   if (zones.every(({ leaderWeight }) => leaderWeight === 0))
-    problems.push('zones: give one a leaderWeight above 0');
+    problems.push('zones: give at least one zone a leaderWeight above 0');
   return problems.map((problem) => `topology.${problem}`);
 }
 

@@ -71,7 +71,7 @@ describe('a plan', () => {
     [withFault({ kind: 'drain', zone: 'x' }), /no zone "x"/],
     [
       withFault({ kind: 'cut', from: { zone: 'hz1' }, to: { server: 2 } }),
-      /from and to are the same servers/,
+      /"from" and "to" are the same servers/,
     ],
     [
       withFault({ kind: 'loss', from: { server: 1 }, to: { server: 3 }, share: 1.2 }),
@@ -107,7 +107,7 @@ describe('a plan', () => {
     [{ ...PLAN, units: 0 }, /units: Too small/],
     [
       { ...PLAN, load: { ...PLAN.load, reads: 0.9 } },
-      /twoPhase, chains, reads, special and newAccounts are 1.1/,
+      /twoPhase, chains, reads, special and newAccounts add up to 1.1/,
     ],
     [{ ...PLAN, load: { ...PLAN.load, repeats: -0.1 } }, /load.repeats: Too small/],
     [

@@ -152,7 +152,7 @@ export function planProblems(checked: RunPlan): string[] {
     const refusal = ruleProblem(checked);
     if (refusal !== null) problems.push(`survives: ${refusal}`);
   } else if (checked.copies !== undefined && !placesUnits(topology))
-    problems.push(`copies: in ${topology} all units are on all servers`);
+    problems.push(`copies: in ${topology} all units are on all servers; leave out "copies"`);
   for (const name of SURGE_BOUNDS.filter((one) => one in bounds && load.surge === undefined))
     problems.push(`bounds.${name}: it needs a "surge" in the load`);
   const { twoPhase, chains, reads, special = 0, newAccounts = 0 } = load;
@@ -164,16 +164,16 @@ export function planProblems(checked: RunPlan): string[] {
   }
   if (shares > 1 && load.contended !== true)
     problems.push(
-      `load: twoPhase, chains, reads, special and newAccounts are ${shares} together, more than all`,
+      `load: the shares twoPhase, chains, reads, special and newAccounts add up to ${shares}; their sum must be at most 1`,
     );
   if ((checked.spareUnits ?? 0) >= checked.units)
-    problems.push('spareUnits: it must be below "units", which counts them too');
+    problems.push('spareUnits: it must be below "units", which includes the spare units');
   if (checked.arbiter && checked.survives === undefined)
-    problems.push('arbiter: it needs commits in two cities, "survives": "city"');
+    problems.push('arbiter: it needs commits in two cities; add "survives": "city"');
   if (checked.arbiter && checked.topology === FIVE_ZONES)
-    problems.push(`arbiter: it is for two cities, and ${FIVE_ZONES} has three`);
+    problems.push(`arbiter: it is for two cities, but topology ${FIVE_ZONES} has three`);
   if (checked.faults.filter(({ what }) => what.kind === 'promote').length > 1)
-    problems.push('faults: a plan has one promotion at most');
+    problems.push('faults: a plan may have one promotion at most');
   checked.faults.forEach((timed, i) => {
     const problem = timeProblem(timed, checked.durationMs) ?? faultProblem(timed, checked);
     if (problem !== null) problems.push(`faults[${i}] (${timed.what.kind}): ${problem}`);
@@ -188,10 +188,10 @@ function contentionProblems(load: LoadPlan): string[] {
     .filter((part) => (load[part] ?? 0) > 0)
     .map(
       (part) =>
-        `load.${part}: ${isContended ? 'a contended load has none' : 'it needs "contended": true'}`,
+        `load.${part}: ${isContended ? `it can't be combined with "contended": true` : 'it needs "contended": true'}`,
     );
   if (isContended && load.accounts > CONTENDED_ACCOUNTS_MAX)
-    problems.push(`load.accounts: a contended load has at most ${CONTENDED_ACCOUNTS_MAX}`);
+    problems.push(`load.accounts: a contended load has at most ${CONTENDED_ACCOUNTS_MAX} accounts`);
   return problems;
 }
 
@@ -199,7 +199,7 @@ function timeProblem({ atMs, forMs }: TimedFault, durationMs: number): string | 
   if (atMs >= durationMs)
     return `it begins at ${atMs} ms, past the end of the run at ${durationMs} ms; lower its atMs, or raise durationMs`;
   if (forMs !== null && atMs + forMs > durationMs)
-    return `it ends at ${atMs + forMs} ms, past the end of the run at ${durationMs} ms; lower its forMs, or write null for until then`;
+    return `it ends at ${atMs + forMs} ms, past the end of the run at ${durationMs} ms; lower its forMs, or set forMs to null, so that it lasts until the end`;
   return null;
 }
 

@@ -107,7 +107,7 @@ export function targetProblem(target: FaultTarget, spec: ClusterSpec): string | 
   if ('leaderOf' in target) return unitProblem(target.leaderOf, spec);
   return target.rank < servers.length
     ? null
-    : `no rank ${target.rank}; there are ${servers.length} servers, from rank 0`;
+    : `no rank ${target.rank}; there are ${servers.length} servers, and ranks start at 0`;
 }
 
 export function directionProblem(direction: LinkTarget, spec: ClusterSpec): string | null {
@@ -120,7 +120,7 @@ export function directionProblem(direction: LinkTarget, spec: ClusterSpec): stri
   const hosts = topology.servers.map((place) => ({ ...place, server: null }));
   return faultLinks({ topology, hosts }, direction).length > 0
     ? null
-    : 'from and to are the same servers';
+    : '"from" and "to" are the same servers, so there is no link between them';
 }
 
 /**

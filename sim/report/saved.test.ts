@@ -47,7 +47,7 @@ describe('a saved run', () => {
   type Saved = { format: string; bounds: object; record: Record<string, never> };
 
   it.each<[string, string, RegExp]>([
-    ['no JSON', 'drill', /no saved run: .*JSON/],
+    ['no JSON', 'drill', /not a saved run: .*JSON/],
     ['another format', broken((s: Saved) => (s.format = 'evenkeel run 2')), /format/],
     ['a record without leaders', broken((s: Saved) => delete s.record.leaders), /record\.leaders/],
     [
@@ -69,12 +69,12 @@ describe('a saved run', () => {
     [
       'a unit that its plan does not have',
       saveRun(failover({ requests: logOf([{ due: 0, done: 1, unit: 3 }]) }), judged),
-      /request 0 is of unit 3 of 2/,
+      /request 0 names unit 3, outside 1 to 2/,
     ],
     [
       'an outcome that is none',
       saveRun(failover({ requests: logOf([{ due: 0, done: 1, outcome: 5 }]) }), judged),
-      /request 0 has the outcome 5/,
+      /request 0 has the unknown outcome 5/,
     ],
   ])('is refused if it is %s', (_, text, message) => {
     expect(() => loadRun(text)).toThrow(SavedRunError);

@@ -21,7 +21,7 @@ const VALUES_MAX = 10_000_000;
 /** Thrown if a file is not a valid saved run. The message says why. */
 export class SavedRunError extends EvenkeelError {
   constructor(why: string, cause?: unknown) {
-    super('saved_run_invalid', `this is no saved run: ${why}`, { cause });
+    super('saved_run_invalid', `this is not a saved run: ${why}`, { cause });
     this.name = 'SavedRunError';
   }
 }
@@ -114,12 +114,12 @@ function unpack<T extends Column>(
 function checkRequests({ count, dueMs, unit, outcome }: RequestLog, units: number): void {
   for (let row = 0; row < count; row++) {
     const ascends = dueMs[row]! >= (dueMs[row - 1] ?? 0);
-    if (!ascends) throw new SavedRunError(`request ${row} fell due before the one before it`);
+    if (!ascends) throw new SavedRunError(`request ${row} was due before the previous request`);
     if (unit[row]! < 1 || unit[row]! > units) {
-      throw new SavedRunError(`request ${row} is of unit ${unit[row]} of ${units}`);
+      throw new SavedRunError(`request ${row} names unit ${unit[row]}, outside 1 to ${units}`);
     }
     if (outcome[row]! > Outcome.unapplied) {
-      throw new SavedRunError(`request ${row} has the outcome ${outcome[row]}`);
+      throw new SavedRunError(`request ${row} has the unknown outcome ${outcome[row]}`);
     }
   }
 }

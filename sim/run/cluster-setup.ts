@@ -28,7 +28,7 @@ export function runUntilPlaced(world: World, survives?: 'city', arbiter?: true):
       { kind: 'survive', survives, ...(arbiter && { arbiter }) },
       { isWanted: () => true, accepted: () => {} },
     );
-    until(world, 'the commit rule taken', () => world.topology.layout?.survives === survives);
+    until(world, 'the commit rule accepted', () => world.topology.layout?.survives === survives);
     // The registry starts the replica moves that the rule needs at its next step.
     world.scheduler.runMs(2 * MEMBERS_STEP_MS);
     world.followRegistry();
@@ -36,7 +36,7 @@ export function runUntilPlaced(world: World, survives?: 'city', arbiter?: true):
   if (arbiter)
     until(world, "the arbiter's first record", () => world.bucket.newest?.says === 'both');
   const isPlaced = () => world.topology.layout === undefined || isFullyPlaced(world);
-  until(world, 'all leaders home', () => isPlaced() && leadersArePreferred(world));
+  until(world, 'leaders in preferred zones', () => isPlaced() && leadersArePreferred(world));
 }
 
 /**
@@ -71,7 +71,7 @@ export function dropFullReplica(world: World): void {
       isTaken = true;
     };
     orders.issue(order, { isWanted: () => true, accepted: taken });
-    until(world, `the order '${order.kind}' taken`, () => isTaken);
+    until(world, `the command '${order.kind}' accepted`, () => isTaken);
   };
   for (const server of world.topology.layout?.keepers ?? []) issue({ kind: 'keeper', server });
   issue({ kind: 'balance' });
@@ -84,7 +84,7 @@ function until(world: World, what: string, isDone: () => boolean): void {
     if (scheduler.nowUs >= START_MS_MAX * 1_000)
       throw new EvenkeelError(
         'unavailable',
-        `not within ${START_MS_MAX / 1_000} s of the start, before any fault: ${what}; the timeouts in consensus must be well above the round trips, and well below a minute`,
+        `the simulated cluster was not ready within ${START_MS_MAX / 1_000} s, before any fault (waiting for: ${what}); the timeouts under 'consensus' must be well above the round-trip times, and well below a minute`,
       );
     scheduler.runMs(POLL_MS);
     world.followRegistry();

@@ -74,7 +74,7 @@ export async function findTigerBeetle(
   signal.throwIfAborted();
   const version = /^TigerBeetle version ([\d.]+)/.exec(output)?.[1];
   if (version === undefined) {
-    throw new RangeError(`'${path}' doesn't run as TigerBeetle: name the file of its server`);
+    throw new RangeError(`'${path}' doesn't run as TigerBeetle: name its server's executable`);
   }
   if (version.localeCompare(VERSION_MIN, 'en', { numeric: true }) < 0) {
     throw new RangeError(`'${path}' is TigerBeetle ${version}: take ${VERSION_MIN} or a later one`);
