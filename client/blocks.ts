@@ -94,6 +94,7 @@ export function liftOf(
   options: { readonly id: bigint; readonly note?: Note | undefined },
 ): NewTransfer {
   const blocking = (of.flags ?? 0) & (blockingDebit | blockingCredit | blockingAmount);
-  if (blocking === 0) throw new ClientError('invalid_argument', 'liftOf: the transfer is no block');
+  if (blocking === 0)
+    throw new ClientError('invalid_argument', 'liftOf: the transfer is not a block');
   return { ...voidOf(of, options), flags: TransferFlag.voidPendingTransfer | blocking };
 }

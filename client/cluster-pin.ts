@@ -50,7 +50,7 @@ export class ClusterPin {
    */
   get legacyRefusal(): string | null {
     if (this.#isSuccessor !== true) return null;
-    return `other_cluster: this server's release is too old to belong to cluster ${this.#id}, which a promotion has founded; stop the server if it is a former one`;
+    return `other_cluster: this server's release is too old to belong to cluster ${this.#id}, which was created by a promotion; if the server belongs to the former cluster, stop it`;
   }
 
   /**

@@ -131,7 +131,7 @@ export function finalError(end: CallEnd, address: string, mayBeDone = false): Cl
   if (end.isPartlyDone)
     return new ClientError(
       'outcome_unknown',
-      `${end.details}; a part may be booked: remove the cause, and send the same request again`,
+      `${end.details}; part of the request may be booked: remove the cause, and send the same request again`,
       { cause: error, serverCode },
     );
   const isUnknown = isCallerRefused(end) || end.details.includes('older than your client');
@@ -192,7 +192,7 @@ export function reasonOf(
  * sent.
  */
 export const NOT_SENT: FailReason = {
-  text: 'overloaded: the cluster answers more slowly than this client asks; nothing of this request was begun',
+  text: 'overloaded: this client sends requests faster than the cluster answers; nothing of this request was begun',
   nothingDone: 'overloaded',
 };
 

@@ -38,7 +38,7 @@ describe('the constructor', () => {
   });
 
   it('refuses a group that is empty, has a bad member, or has a group', () => {
-    expect(refusalOf({ addresses: [ADDRESSES, []] })).toContain('addresses[1]: none');
+    expect(refusalOf({ addresses: [ADDRESSES, []] })).toContain('addresses[1]: empty');
     expect(refusalOf({ addresses: [['a:1', 'b']] })).toContain("addresses[0][1]: 'b' is not");
     expect(refusalOf({ addresses: [[['a:1', 'b:1']]] })).toContain('addresses[0][0]: ');
   });

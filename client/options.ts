@@ -242,12 +242,12 @@ function checkedAddresses(addresses: unknown): GroupedOptions['addresses'] {
     throw new ClientError('invalid_argument', 'addresses: must be a list of host:port');
   }
   if (addresses.length === 0) {
-    throw new ClientError('invalid_argument', 'addresses: none, at least 1');
+    throw new ClientError('invalid_argument', 'addresses: empty, needs at least 1');
   }
   return addresses.map((given: unknown, i) => {
     if (!Array.isArray(given)) return checkedAddress(`addresses[${i}]`, given);
     if (given.length === 0) {
-      throw new ClientError('invalid_argument', `addresses[${i}]: none, at least 1`);
+      throw new ClientError('invalid_argument', `addresses[${i}]: empty, needs at least 1`);
     }
     return given.map((member: unknown, j) => checkedAddress(`addresses[${i}][${j}]`, member));
   });

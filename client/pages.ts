@@ -15,7 +15,7 @@ export async function* allRows<Row>(
 ): AsyncGenerator<Row, void, undefined> {
   const { limit } = checkedObject('query', query);
   if (limit !== undefined && (!Number.isSafeInteger(limit) || limit < 1)) {
-    throw new ClientError('invalid_argument', `limit: ${limit}, must be a whole number from 1 on`);
+    throw new ClientError('invalid_argument', `limit: ${limit}, must be a whole number, 1 or more`);
   }
   let left = limit ?? Infinity;
   let pageToken: Uint8Array | null = null;

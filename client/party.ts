@@ -62,7 +62,7 @@ function findParty(
       return (BigInt(prefix) << NUMBER_BITS) | number;
   }
   // Even with a single slot, the chance that all tries miss is e^-64.
-  throw new ClientError('invalid_argument', `units: the slots of unit ${unit} hold no party`);
+  throw new ClientError('invalid_argument', `units: no party id maps to unit ${unit}`);
 }
 
 /**

@@ -23,7 +23,7 @@ export function chain<T extends NewAccount | NewTransfer>(
   events: readonly T[],
 ): (T & { readonly flags: number })[] {
   if (events.length === 0)
-    throw new ClientError('invalid_argument', 'chain: no events, at least 1');
+    throw new ClientError('invalid_argument', 'chain: no events, needs at least 1');
   const last = events.length - 1;
   return events.map((event, i) => {
     const flags = event.flags ?? 0;

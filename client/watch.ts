@@ -23,7 +23,8 @@ const WAITING_MAX = 4;
 const SERVED_MS = 1_000;
 /** The maximum number of servers to try from one redirect. No unit has more replicas. */
 const REDIRECTS_MAX = 8;
-const TOO_OLD = "its release can't report when a watch has caught up, or has no notes: upgrade it";
+const TOO_OLD =
+  "the server's release can't report when a watch has caught up, or doesn't support notes: upgrade the server";
 
 /**
  * Streams the events of one unit, with failover. When a server is lost, the next one resumes after

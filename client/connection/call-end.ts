@@ -193,11 +193,11 @@ export function endOfReset(http2Code: number): CallEnd {
     case constants.NGHTTP2_CANCEL:
       return { code: GrpcStatus.cancelled, details };
     case constants.NGHTTP2_ENHANCE_YOUR_CALM:
-      return { code: GrpcStatus.resourceExhausted, details: `${details}: too much was asked` };
+      return { code: GrpcStatus.resourceExhausted, details: `${details}: the peer is overloaded` };
     case constants.NGHTTP2_INADEQUATE_SECURITY:
       return {
         code: GrpcStatus.permissionDenied,
-        details: `${details}: the connection is not secure enough for it`,
+        details: `${details}: the peer requires a more secure connection`,
       };
     default:
       return { code: GrpcStatus.internal, details };

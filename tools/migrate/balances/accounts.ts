@@ -43,7 +43,7 @@ export const ACCOUNTS: ContractLayout<RunningAccount, keyof typeof COLUMNS> = {
       cells.refuse(
         row,
         'accrued',
-        'the account has neither a limit nor a debt, so the customer may have earned it; add earned interest to the balance, or write DR after interest that the customer owes',
+        'the account has neither a limit nor a debt, so the customer may have earned this interest; add earned interest to the balance, or write DR after interest that the customer owes',
       );
     return account;
   },

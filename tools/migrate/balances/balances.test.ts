@@ -188,7 +188,7 @@ test.each<[string | Buffer, RegExp]>([
   ],
   ['account,day,balance,Balance\n', /:1: two columns are named "balance"/],
   [`${HEADER}1;20260131;1,234\n`, /:2: column balance: .*"1,234".*give --decimal point or comma/],
-  [`${HEADER}1;20260131;1,5\n2;20260131;1.5\n`, /:3: .*"1.5".* as "1,5" in old.csv:2 says/],
+  [`${HEADER}1;20260131;1,5\n2;20260131;1.5\n`, /:3: .*"1.5".* conflicts with "1,5" in old.csv:2/],
   [`${HEADER}1;20260131;0.125\n`, /:2: .*more than 2 decimals/],
   [`${HEADER}1;20260131;1.2E+11\n`, /:2: .*spreadsheet may have rounded/],
   [`${HEADER}1;20260131;5 USD\n`, /:2: column balance: expected an amount, got "5 USD"$/],
@@ -200,7 +200,7 @@ test.each<[string | Buffer, RegExp]>([
   [`${HEADER}1;02/03/2026;1\n`, /:2: column day: .*give --date-order dmy or mdy/],
   [`${HEADER}1;13/01/2026;1\n1;01/13/2026;1\n`, /:3: column day: .*"13\/01\/2026" in old.csv:2/],
   [`${HEADER}1;2026-02-30;1\n`, /:2: .*no such day/],
-  [`${HEADER}1;46053;1\n`, /:2: .*spreadsheet's number of a day/],
+  [`${HEADER}1;46053;1\n`, /:2: .*spreadsheet's serial number for a date/],
   [`${HEADER}1;2026-01-31 17:00;1\n`, /:2: column day: expected a day/],
   [`${HEADER}1.23457E+15;20260131;1\n`, /:2: column account: .*rounded/],
   [`${HEADER}DE02120300;20260131;1\n`, /:2: column account: expected an account's number/],
@@ -300,12 +300,12 @@ test.each([
   [
     'a second table with its columns in another order',
     'account;day;available;balance\n1;20260131;5;7\naccount;day;balance;available\n2;20260131;250;100\n',
-    /:3: this header has other columns than that of line 1/,
+    /:3: this header has different columns from the header in line 1/,
   ],
   [
     'a second table of something else',
     `${HEADER}1;20260131;7\nAccount;Since;Limit\n2;20260131;100\n`,
-    /:3: this header has other columns/,
+    /:3: this header has different columns/,
   ],
   [
     'rows between two ditto marks',

@@ -78,7 +78,7 @@ describe('a file of loans', () => {
     ['method', 'bullet', 'write equal-instalments or equal-principal'],
     ['frequency', 'bimonthly', 'column frequency'],
     ['remaining_term,every', '36,quarterly', 'may count months'],
-    ['fees', '12.00 CR', 'no debit'],
+    ['fees', '12.00 CR', 'not a debit'],
   ])('is refused with %s as %s', async (columns, cells, why) => {
     await expect(withCells(columns, cells)).rejects.toThrow(new RegExp(`csv:2: .*${why}`));
   });
@@ -225,8 +225,8 @@ describe("an account's accrued interest", () => {
   });
 
   it.each([
-    ['7,1000.00 CR,,1.25 CR', 'no debit'],
-    ['7,1000.00 DR,2000.00,1.25 CR', 'no debit'],
+    ['7,1000.00 CR,,1.25 CR', 'not a debit'],
+    ['7,1000.00 DR,2000.00,1.25 CR', 'not a debit'],
     ['7,1000.00,,1.25', 'neither a limit nor a debt'],
     ['7,0.00,0.00,0.0040', 'neither a limit nor a debt'],
   ])('is refused where the customer may have earned it: %s', async (row, why) => {

@@ -124,9 +124,10 @@ export async function readContracts<Item extends Contract>(
       keyOf(item.number),
       noun === 'account'
         ? 'a customer has one current account, so give a second one its own customer number'
-        : `number a ${owner}'s ${noun}s in the column ${noun}`,
+        : `give each of a ${owner}'s ${noun}s its own number in the column ${noun}`,
     );
-    if (item.name !== undefined) addOnce(item.name, 'an IBAN or account number names one account');
+    if (item.name !== undefined)
+      addOnce(item.name, 'an IBAN or account number may name only one account');
     return { line, item };
   });
   for (const column of rows.length < records.length ? amounts : []) {

@@ -74,7 +74,9 @@ export const LOANS: ContractLayout<RunningLoan, keyof typeof COLUMNS> = {
     const isMonthly = every === undefined || (every.every === 1 && every.step === 'months');
     cells.read(row, 'count', (cell, name) => {
       if (!isMonthly && /term|month/i.test(name + cell))
-        throw new CellError('it may count months: give the instalments, in a column named count');
+        throw new CellError(
+          'it may count months rather than instalments: give the number of instalments in a column named count',
+        );
     });
     // The field order is part of the key by which a repeated import recognizes its file.
     return {

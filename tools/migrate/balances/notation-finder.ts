@@ -23,7 +23,7 @@ export class NotationFinder<Notation extends string> {
   learn(readings: ByNotation<Notation, unknown>, where: () => string): void {
     if (this.#notations.every((way) => way in readings)) return;
     const left = this.#notations.filter((way) => way in readings);
-    if (left.length === 0) throw new CellError(`it is not written as ${this.#source} says`);
+    if (left.length === 0) throw new CellError(`its format conflicts with ${this.#source}`);
     this.#notations = left;
     this.#source = where();
   }

@@ -120,7 +120,7 @@ export class RowCells<Name extends string = string> {
       const [, letters] = /^(\p{L}+[-_ ]?)\d+$/u.exec(cell.slice(prefix.length)) ?? [];
       if (letters === undefined) return accountOf(cell.slice(prefix.length));
       throw new CellError(
-        `a customer has a number; if that alone tells all customers apart, give --customer-prefix '${prefix}${letters}'`,
+        `a customer is identified by a number; if the digits alone are unique, give --customer-prefix '${prefix}${letters}'`,
       );
     });
     return this.needed(row, column, party);
@@ -205,7 +205,7 @@ export class RowCells<Name extends string = string> {
 
   #positive(row: FileRow, column: Name, amount: bigint | undefined): bigint | undefined {
     if (amount === undefined || amount >= 0n) return amount;
-    return this.refuse(row, column, `it is below 0, or no ${this.#sideOf(column)}`);
+    return this.refuse(row, column, `it is below 0, or is not a ${this.#sideOf(column)}`);
   }
 
   /** Throws a `FileError` that quotes a cell, which must not be blank. */
@@ -239,7 +239,7 @@ export class RowCells<Name extends string = string> {
       const isPlausible = rate === 0 || (Math.abs(rate) >= 10_000 && !mayBeBasisPoints);
       if (/[%％]/.test(cell + name) || isPlausible) return rate;
       throw new CellError(
-        `it may be ${mayBeBasisPoints ? 'basis points' : 'a fraction'} or per cent: write it, or the column's name, with a % sign`,
+        `it may be ${mayBeBasisPoints ? 'basis points' : 'a fraction'} or per cent: write the rate in per cent, with a % sign in the cell or in the column's name`,
       );
     });
   }

@@ -145,7 +145,7 @@ export class UnreadColumns {
     throw new FileError(
       path,
       null,
-      `these columns look like ${noun === 'account' ? 'an' : 'a'} ${noun}'s terms, and are not read: ${list}; say what one is by --column OURS=NAME, or leave them out by --ignore-column ${flags}`,
+      `these columns look like ${noun === 'account' ? 'an' : 'a'} ${noun}'s terms, and are not read: ${list}; map each column with --column OURS=NAME, or leave them out with --ignore-column ${flags}`,
     );
   }
 }

@@ -190,10 +190,10 @@ describe('a faulty field is refused with its line and column', () => {
 
   test.each([
     ['transaction_id', '9.2E+05', 'a spreadsheet has rounded it'],
-    ['amount_haler', '90,000', 'it may have decimals or thousands'],
-    ['amount_haler', '90.000', 'it may have decimals or thousands'],
+    ['amount_haler', '90,000', 'its separator may mark decimals or thousands'],
+    ['amount_haler', '90.000', 'its separator may mark decimals or thousands'],
     ['date', '01/02/1993', 'day and month may be either way round'],
-    ['date', '34005', "it is a spreadsheet's number of a day"],
+    ['date', '34005', "it is a spreadsheet's serial number for a date"],
   ] as const)('%s %j, with what to do', (column, value, why) => {
     const fault = faultOf(() => parse(withField(column, `"${value}"`)));
     expect(fault.message).toContain(`book.csv:3: column ${column}: `);

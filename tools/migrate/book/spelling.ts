@@ -91,7 +91,7 @@ export function spelledWhole(text: string): NormalizedText {
   if (group !== undefined && group === point) return { why: '' };
   const isOneGroup = (group === '.' || group === ',') && digits.length < 8;
   if (isOneGroup && point === undefined) {
-    return { why: 'it may have decimals or thousands: write it without separators' };
+    return { why: 'its separator may mark decimals or thousands: write it without separators' };
   }
   return { plain: `${sign === '-' ? '-' : ''}${digits.replace(/\D/g, '')}` };
 }
@@ -121,7 +121,7 @@ export function spelledDay(text: string): NormalizedText {
   const last = YEAR_LAST.exec(day);
   if (last === null) {
     return /^\d{5}$/.test(text)
-      ? { why: "it is a spreadsheet's number of a day: show the column as dates" }
+      ? { why: "it is a spreadsheet's serial number for a date: format the column as dates" }
       : { why: '' };
   }
   const [, one = '', mark, two = '', year = ''] = last;
@@ -129,7 +129,7 @@ export function spelledDay(text: string): NormalizedText {
   // first.
   if (mark === '.' || Number(one) > 12 || one === two) return iso(year, two, one);
   if (Number(two) > 12) return iso(year, one, two);
-  return { why: 'day and month may be either way round: show the column as YYYY-MM-DD' };
+  return { why: 'day and month may be either way round: format the column as YYYY-MM-DD' };
 }
 
 function iso(year: string, month: string, day: string): NormalizedText {

@@ -57,7 +57,7 @@ export function findHeader(path: string, head: Buffer, form: CsvSpec): CsvHeader
       : `no line has a number in column ${name}: ${hint}`,
     ...(isLong ? [`the header must lie in the first ${HEADER_LINE_MAX} lines and 64 KiB`] : []),
     ...(decodings.length > 1 && /\P{ASCII}/u.test(has)
-      ? ['if these are garbled, give --encoding']
+      ? ['if these names are garbled, give --encoding']
       : []),
   ];
   throw new FileError(path, nearest.line, problem.join('; '));

@@ -122,7 +122,7 @@ export class ShiftDetector {
       const isUsual =
         this.#rows > 1 && (this.#proven.has(width) || (split < 0 && this.#harmless.has(width)));
       if (headerLine > 0 && reach <= width - names.length && !isUsual) {
-        const todo = '; if all rows merely end in one, add one to the header';
+        const todo = '; if all rows merely end in a delimiter, add one to the header too';
         throw this.#refusal(row, names.length, '', todo);
       }
     }
@@ -141,7 +141,7 @@ export class ShiftDetector {
         const short = numbers.has(index) ? undefined : this.#narrowerWithNumber(width, index);
         if (short === undefined) continue;
         const counts = `expected ${width} fields as in line ${line}, got ${short.cells.length}`;
-        const problem = `${counts}, and a number for the text of column ${index + 1}`;
+        const problem = `${counts}, and column ${index + 1} has a number instead of text`;
         throw new FileError(
           this.#path,
           short.line,

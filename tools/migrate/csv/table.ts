@@ -93,7 +93,7 @@ export class CsvTable {
     if (!hasKey && row.cells.every((cell) => /^[\s,;"]*$/.test(cell))) return;
     const kind = hasKey ? 'row' : this.#kindOf(row);
     if (kind === 'other header') {
-      const problem = `this header has other columns than that of line ${this.header.line}`;
+      const problem = `this header has different columns from the header in line ${this.header.line}`;
       throw new FileError(this.#path, row.line, `${problem}: give each table a file of its own`);
     }
     if (kind === 'row') {

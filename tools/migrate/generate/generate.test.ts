@@ -90,11 +90,17 @@ describe('options out of range are refused before anything is written', () => {
   test.each([
     [{ seed: -1 }, 'a seed is a whole number'],
     [{ seed: 0.5 }, 'a seed is a whole number'],
-    [{ seed: 1, rows: 0 }, 'rows are a whole number from 1'],
-    [{ seed: 1, rows: 1.5 }, 'rows are a whole number from 1'],
-    [{ seed: 1, rows: 10_000_001 }, 'rows are a whole number from 1'],
-    [{ seed: 1, rows: 10, accounts: 0 }, 'accounts are a whole number from 1 to the rows'],
-    [{ seed: 1, rows: 10, accounts: 11 }, 'accounts are a whole number from 1 to the rows'],
+    [{ seed: 1, rows: 0 }, 'rows must be a whole number from 1'],
+    [{ seed: 1, rows: 1.5 }, 'rows must be a whole number from 1'],
+    [{ seed: 1, rows: 10_000_001 }, 'rows must be a whole number from 1'],
+    [
+      { seed: 1, rows: 10, accounts: 0 },
+      'accounts must be a whole number from 1 to the number of rows',
+    ],
+    [
+      { seed: 1, rows: 10, accounts: 11 },
+      'accounts must be a whole number from 1 to the number of rows',
+    ],
     [{ seed: 1, rows: 100_001, accounts: 1 }, 'at most 100000 rows an account'],
   ])('%j', (options, message) => {
     expect(() => generateBook(options)).toThrow(message);

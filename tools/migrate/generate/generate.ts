@@ -37,11 +37,11 @@ export function generateBook(options: GenerateOptions): Generator<string> {
   const rows = options.rows ?? ROWS_DEFAULT;
   const accounts = options.accounts ?? Math.min(ACCOUNTS_DEFAULT, rows);
   if (!Number.isSafeInteger(rows) || rows < 1 || rows > ROWS_MAX) {
-    throw new RangeError(`rows are a whole number from 1 to ${ROWS_MAX}, got ${rows}`);
+    throw new RangeError(`rows must be a whole number from 1 to ${ROWS_MAX}, got ${rows}`);
   }
   if (!Number.isSafeInteger(accounts) || accounts < 1 || accounts > rows) {
     throw new RangeError(
-      `accounts are a whole number from 1 to the rows, ${rows}, got ${accounts}`,
+      `accounts must be a whole number from 1 to the number of rows (${rows}), got ${accounts}`,
     );
   }
   if (rows / accounts > ROWS_PER_ACCOUNT_MAX) {

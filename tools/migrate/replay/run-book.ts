@@ -98,6 +98,6 @@ function refuseChanged(rows: readonly BookRow[], { booked }: PriorState): void {
   if (changed.length === 0) return;
   const more = changed.length > LISTED_MAX ? [`and ${changed.length - LISTED_MAX} more`] : [];
   throw new FailedError(
-    ['nothing was booked now:', ...changed.slice(0, LISTED_MAX), ...more].join('\n  '),
+    ['this run booked nothing:', ...changed.slice(0, LISTED_MAX), ...more].join('\n  '),
   );
 }
