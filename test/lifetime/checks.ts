@@ -21,6 +21,8 @@ import { keysOf, unarchived } from './books.ts';
 import type { Customers } from './customers.ts';
 import type { Life } from './life.ts';
 import { LEDGER } from './orders.ts';
+import { checkPapers, PAPERS } from './papers.ts';
+import { isUpgraded } from './servers.ts';
 import { closeFormers, cosign } from './witness.ts';
 
 const RETRIES = 12;
@@ -102,16 +104,21 @@ async function checkDebts({ customers: { institution }, model }: Life): Promise<
   for (const savings of model.savings) {
     const { party } = savings;
     const standing = await depositStandingOf((await Deposit.find(institution, party, 1))!);
-    deepStrictEqual({ party, principal: standing.balance, interest: standing.accrued }, savings);
+    const found = { principal: standing.balance, interest: standing.accrued };
+    deepStrictEqual({ ...savings, ...found }, savings);
   }
 }
 
 async function checkSpenders({ customers: { client, institution }, model }: Life): Promise<void> {
   for (const spender of model.spenders) {
-    const { limit, balance, interest } = await overdraftOf(institution, spender.party);
+    const { limit, balance, interest, claim, daysPastDue } = await overdraftOf(
+      institution,
+      spender.party,
+    );
     const [account] = await client.lookupAccounts([spender.account]);
     const isClosed = (account!.flags & AccountFlag.closed) !== 0;
-    deepStrictEqual({ ...spender, limit, balance, interest, isClosed }, spender);
+    const isPastDue = daysPastDue > 0;
+    deepStrictEqual({ ...spender, limit, balance, interest, claim, isPastDue, isClosed }, spender);
   }
 }
 
@@ -209,7 +216,12 @@ async function checkAudit(life: Life): Promise<void> {
   if (life.hasSucceeded) await closeFormers(life);
   await cosign(life, '--bundle bundle -o seen.json');
   const witnessed = '--witnesses witnesses.txt --witnessed seen.json';
-  await office.once(`audit verify bundle --policy policy.txt ${since} ${former} ${witnessed}`);
+  const papers = isUpgraded(life) ? `--csv ${PAPERS}` : '';
+  rmSync(office.path(PAPERS), { recursive: true, force: true });
+  await office.once(
+    `audit verify bundle --policy policy.txt ${since} ${former} ${witnessed} ${papers}`,
+  );
+  if (papers !== '') checkPapers(life);
   copyFileSync(office.path('bundle/epochs/checkpoint'), office.path('checkpoint'));
   copyFileSync(office.path('policy.txt'), office.path('audited-policy.txt'));
   life.hasSucceeded = false;

@@ -31,11 +31,20 @@ export function today(): Day {
   return Math.floor(Date.now() / 1_000 / DAY_S);
 }
 
+/** Returns the variables that put a process's clock `days` ahead of the others, by way of `file`. */
+export function clockAhead(file: string, days: number): Record<string, string> {
+  writeOffset(file, offsetS + days * DAY_S);
+  return { FAKETIME_TIMESTAMP_FILE: file };
+}
+
+function writeOffset(file: string, seconds: number): void {
+  writeFileSync(`${file}.new`, `${seconds < 0 ? '' : '+'}${seconds}`);
+  renameSync(`${file}.new`, file);
+}
+
 /** Sets all clocks to the morning of a day, in UTC. */
 export async function wakeOn(day: Day): Promise<void> {
-  const file = process.env.FAKETIME_TIMESTAMP_FILE!;
   offsetS += day * DAY_S + MORNING_S - Math.floor(Date.now() / 1_000);
-  writeFileSync(`${file}.new`, `${offsetS < 0 ? '' : '+'}${offsetS}`);
-  renameSync(`${file}.new`, file);
+  writeOffset(process.env.FAKETIME_TIMESTAMP_FILE!, offsetS);
   await sleep(SEEN_MS);
 }

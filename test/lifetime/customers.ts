@@ -5,6 +5,7 @@ import {
   BusyError,
   bookDraw,
   bookRepayment,
+  creditAsOf,
   type Day,
   Deposit,
   Institution,
@@ -33,6 +34,8 @@ export const BORROWERS = [7n, 8n, 9n, 10n];
 const WEALTH = 10_000_000_00n;
 const PAUSE_MS = 150;
 const LOANS_MAX = 8;
+/** The most days by which a late credit is backdated. */
+const LATE_DAYS_MAX = 200;
 const UNANSWERED_MS_MAX = 240_000;
 const BOOKED = ['created', 'exists', 'exists_archived', 'archived', 'id_too_old'];
 const UNKNOWN = ['disk_full', 'overloaded', 'unavailable', 'outcome_unknown', 'aborted'];
@@ -191,7 +194,7 @@ export class Customers {
     const save = () => this.#save();
     const payments = [pay, pay, () => this.#hold(), () => this.#endHold()];
     const credit = [() => this.#borrow(), () => this.#repay(), () => this.#takeLoan()];
-    const others = [save, save, () => this.#payFee(), ...this.moreKinds];
+    const others = [save, save, () => this.#creditLate(), () => this.#payFee(), ...this.moreKinds];
     const kinds = this.paysOnly ? payments : [...payments, ...credit, ...others];
     return this.random.pick(kinds)() ?? pay();
   }
@@ -279,7 +282,8 @@ export class Customers {
     const known = this.model.savings.find((one) => one.party === party);
     if (known === undefined) {
       const send = () => openDeposit(this.institution, { party, number: 1, product: SAVINGS });
-      const book = () => void this.model.savings.push({ party, principal: 0n, interest: 0n });
+      const savings = { party, principal: 0n, interest: 0n, openedOn: this.model.day };
+      const book = () => void this.model.savings.push(savings);
       return bankOrder('new savings', undefined, send, book);
     }
     const saved = amount <= known.principal && this.random.chance(0.4) ? -amount : amount;
@@ -294,6 +298,21 @@ export class Customers {
       this.model.credit(party, -saved);
     };
     return { what: `a transfer of savings, ${id}`, id, payer: party, send, book };
+  }
+
+  /** Credits savings as of an earlier day, which may be archived, or before a restore. */
+  #creditLate(): Order | null {
+    const { model, random } = this;
+    if (model.savings.length === 0) return null;
+    const [savings, order] = [random.pick(model.savings), this.#roundOrder()];
+    const valueDay = Math.max(savings.openedOn, model.day - random.integer(0, LATE_DAYS_MAX));
+    const send = async () => {
+      const deposit = (await Deposit.find(this.institution, savings.party, 1))!;
+      const accountId = deposit.account('principal');
+      return creditAsOf(this.institution, { ...order, accountId, valueDay });
+    };
+    const book = () => model.creditAsOf(savings, order.amount, valueDay);
+    return { ...bankOrder('a late credit', order.id, send, book), needsUpgrade: true };
   }
 
   drawPayment(): { from: bigint; to: bigint; transfer: NewTransfer } {

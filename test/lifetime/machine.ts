@@ -123,8 +123,13 @@ export class Machine {
 
   /** Takes all free space, and gives the function that frees it. */
   fillDisk(): () => void {
-    this.#mayCrash = true;
+    this.expectExit();
     return fillDisk(this.data);
+  }
+
+  /** Lets the server exit with an error, until `expectSteady`. */
+  expectExit(): void {
+    this.#mayCrash = true;
   }
 
   /** The cluster is well, so no exit has an excuse any more. */

@@ -100,8 +100,11 @@ async function live(root: string): Promise<void> {
   }
   const lived = life.model.day - life.firstDay;
   const closed = life.model.spenders.filter(({ isClosed }) => isClosed).length;
+  const { acknowledged } = life.customers;
+  const count = (kind: string) => acknowledged.filter(({ what }) => what.startsWith(kind)).length;
+  const rare = `${count('the write-off')} write-offs, ${count('a recovery')} recoveries, ${count('a late credit')} late credits`;
   console.log(
-    `${clockText()} seed ${seed} passed: ${lived} days, ${life.customers.acknowledged.length} orders, ${closed} accounts closed`,
+    `${clockText()} seed ${seed} passed: ${lived} days, ${acknowledged.length} orders, ${rare}, ${closed} accounts closed`,
   );
 }
 

@@ -20,6 +20,10 @@ export interface InstalmentDebt extends Debt {
   readonly part: bigint;
 }
 
+export interface Savings extends Debt {
+  readonly openedOn: Day;
+}
+
 /** A current account that may have an overdraft. */
 export interface Spender {
   readonly party: bigint;
@@ -30,6 +34,10 @@ export interface Spender {
   /** The interest of this month, and that of earlier ones which the customer has yet to pay in. */
   interest: bigint;
   taken: bigint;
+  /** Whether a day has ended with the account beyond its limit, and it is still beyond it. */
+  isPastDue: boolean;
+  /** What was written off and is not yet recovered. */
+  claim: bigint;
   isClosed: boolean;
 }
 
@@ -38,10 +46,13 @@ export class Model {
   readonly currents = new Map<bigint, { balance: bigint; held: bigint }>();
   readonly lines: Debt[] = [];
   readonly loans: InstalmentDebt[] = [];
-  readonly savings: Debt[] = [];
+  readonly savings: Savings[] = [];
   readonly spenders: Spender[] = [];
+  /** The income and the expenses of all closed days. */
   income = 0n;
   expenses = 0n;
+  /** The income and the expenses that orders have caused on the open day. */
+  today = { income: 0n, expenses: 0n };
   /** The balance sheet of the last closed day. */
   sheet = { assets: 0n, liabilities: 0n };
   cash = 0n;
@@ -67,14 +78,27 @@ export class Model {
     this.credit(party, amount);
   }
 
+  /** Credits savings as of `valueDay`. Interest for months that are posted is paid out at once. */
+  creditAsOf(savings: Savings, amount: bigint, valueDay: Day): void {
+    const firstOfMonth = this.day - dayOfMonth(this.day) + 1;
+    const interest = (days: number) => (amount / ROUND) * BigInt(Math.max(0, days));
+    const [all, posted] = [interest(this.day - valueDay), interest(firstOfMonth - valueDay)];
+    this.cash += amount;
+    savings.principal += amount;
+    savings.interest += all - posted;
+    this.credit(savings.party, posted);
+    this.today.expenses += all;
+  }
+
   closeDay(): void {
     const earn = (debts: readonly Debt[]) =>
       debts.reduce((sum, debt) => {
         debt.interest += debt.principal / ROUND;
         return sum + debt.principal / ROUND;
       }, 0n);
-    this.income += earn(this.lines) + earn(this.loans);
-    this.expenses += earn(this.savings);
+    this.income += earn(this.lines) + earn(this.loans) + this.today.income;
+    this.expenses += earn(this.savings) + this.today.expenses;
+    this.today = { income: 0n, expenses: 0n };
     const balances = [...this.currents.values()].reduce((sum, { balance }) => sum + balance, 0n);
     this.sheet = {
       assets: this.cash + totalOf(this.lines) + totalOf(this.loans),
@@ -82,6 +106,7 @@ export class Model {
     };
     for (const spender of this.spenders) {
       const used = spender.balance < 0n ? -spender.balance : 0n;
+      spender.isPastDue = used > spender.limit;
       spender.interest += used / ROUND;
       this.income += used / ROUND;
       this.sheet.assets += used + spender.interest + spender.taken;
@@ -94,7 +119,7 @@ export class Model {
       loan.principal -= loan.part;
       loan.interest = 0n;
     }
-    if (new Date(this.day * 86_400_000).getUTCDate() !== 1) return;
+    if (dayOfMonth(this.day) !== 1) return;
     for (const savings of this.savings) {
       this.credit(savings.party, savings.interest);
       savings.interest = 0n;
@@ -104,6 +129,10 @@ export class Model {
       spender.interest = 0n;
     }
   }
+}
+
+function dayOfMonth(day: Day): number {
+  return new Date(day * 86_400_000).getUTCDate();
 }
 
 function totalOf(debts: readonly Debt[]): bigint {

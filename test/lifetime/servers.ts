@@ -1,15 +1,7 @@
-// The steps by which operators found and change the cluster, as deploy.md, upgrade.md, change.md,
-// security.md and audit.md give them.
-import { randomBytes } from 'node:crypto';
-import {
-  appendFileSync,
-  copyFileSync,
-  cpSync,
-  readdirSync,
-  readFileSync,
-  writeFileSync,
-} from 'node:fs';
-import { basename, join } from 'node:path';
+// The steps by which operators found and change the cluster, as deploy.md, upgrade.md, change.md
+// and security.md give them.
+import { copyFileSync, cpSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { formatDay } from '../../bank/index.ts';
 import { partyFor } from '../../client/index.ts';
@@ -157,10 +149,13 @@ async function openBank(life: Life): Promise<void> {
   await life.office.type('bank open bank.json', { as: 'rescue' });
 }
 
-export async function replaceDisk(life: Life): Promise<string> {
-  const { office, random, setting } = life;
-  // Under an arbiter the far server has a procedure of its own.
-  const machine = random.pick(office.machines.filter(({ isFar }) => !isFar || !setting.hasArbiter));
+/** Draws a machine that `member replace` can cure. Under an arbiter, the far one has its own procedure. */
+export function drawReplaceable({ office, random, setting }: Life): Machine {
+  return random.pick(office.machines.filter(({ isFar }) => !isFar || !setting.hasArbiter));
+}
+
+export async function replaceDisk(life: Life, machine = drawReplaceable(life)): Promise<string> {
+  const { office } = life;
   const { serverId } = machine;
   await machine.stop('SIGKILL');
   machine.loseDisk();
@@ -247,21 +242,6 @@ export async function untilPlaced({ office, customers }: Life): Promise<void> {
       units?.every(({ placement }) => !placement?.before.length && !placement?.goal.length) ?? false
     );
   });
-}
-
-export async function rotateAuditKeys({ office }: Life): Promise<string> {
-  const line = `${randomBytes(32).toString('hex')}\n`;
-  const folder = office.path(office.folder);
-  const names = office.machines.map(({ secretFile }) => basename(secretFile));
-  const copies = readdirSync(folder, { recursive: true, encoding: 'utf8' })
-    .filter((path) => names.includes(basename(path)))
-    .map((path) => join(folder, path));
-  for (const file of [...office.machines.map(({ secretFile }) => secretFile), ...copies])
-    appendFileSync(file, line);
-  // A try that was interrupted may have done all.
-  const { length } = readFileSync(office.machines[0]!.secretFile, 'utf8').match(/^\w{64}$/gm)!;
-  await office.type('audit rotate-keys', { as: 'ann', mayRefuse: `ends with line ${length},` });
-  return '';
 }
 
 /** Certificates last a year. */

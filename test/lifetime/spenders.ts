@@ -1,5 +1,12 @@
-// Customers who come, live on an overdraft and leave, as overdrafts.md and deposits.md have it.
-import { BankError, closeAccount, openAccount, setOverdraft } from '../../bank/index.ts';
+// Customers who come, live on an overdraft, default or leave, as overdrafts.md and deposits.md have it.
+import {
+  BankError,
+  closeAccount,
+  openAccount,
+  recoverOverdraft,
+  setOverdraft,
+  writeOffOverdraft,
+} from '../../bank/index.ts';
 import { id } from '../../client/index.ts';
 import { BORROWERS, type Customers } from './customers.ts';
 import { ROUND, type Spender } from './model.ts';
@@ -15,10 +22,25 @@ export function spendersOrder(customers: Customers): Order {
   const amount = ROUND * BigInt(random.integer(1, 99));
   if (random.chance(0.1)) return payIn(customers, random.pick(model.spenders), amount);
   const spender = random.pick(open);
-  if (random.chance(0.1)) return leave(customers, spender);
+  // The last recovery leaves an odd balance, whose overdraft interest the model can't compute.
+  if (spender.balance % ROUND !== 0n || random.chance(0.1)) return leave(customers, spender);
+  if (spender.isPastDue && random.chance(0.5)) return writeOff(customers, spender);
+  if (spender.claim > 0n && random.chance(0.8))
+    return (amount <= spender.balance ? recover : payIn)(customers, spender, amount);
   if (spender.limit === 0n || random.chance(0.15))
     return setLimit(customers, spender, amount * random.pick([0n, 2n, 5n]));
   return random.pick([spend, payIn])(customers, spender, amount);
+}
+
+/** Has a spender use the whole limit, which the bank then ends, so that the overdraft goes bad. */
+export function goBad(customers: Customers): Order[] {
+  const spender = customers.model.spenders.find(
+    ({ balance, limit }) => limit > 0n && balance + limit > 0n,
+  );
+  if (spender === undefined) return [];
+  const amount = spender.balance + spender.limit;
+  const cut = { ...setLimit(customers, spender, 0n), needsUpgrade: true };
+  return [spend(customers, spender, amount), cut];
 }
 
 /** Spenders pay in the interest on the day on which it is taken, so what they use stays round. */
@@ -51,17 +73,22 @@ function arrive(customers: Customers): Order {
     }
   };
   return bankOrder(`the account of ${party}`, undefined, send, () => {
-    const sums = { balance: 0n, limit: 0n, interest: 0n, taken: 0n };
-    spenders.push({ party, account, ...sums, isClosed: false });
+    const sums = { balance: 0n, limit: 0n, interest: 0n, taken: 0n, claim: 0n };
+    spenders.push({ party, account, ...sums, isPastDue: false, isClosed: false });
   });
 }
 
-function setLimit(customers: Customers, spender: Spender, limit: bigint): Order {
+function setLimit(customers: Customers, spender: Spender, wanted: bigint): Order {
+  const used = -spender.balance;
+  // An account beyond its limit gets no limit above its debt.
+  const limit = used > spender.limit && wanted > used ? used : wanted;
   const asked = { party: spender.party, limit, id: id() };
   const send = () => setOverdraft(customers.institution, asked);
   const order = bankOrder(`a limit for ${spender.party}`, asked.id, send, () => {
     spender.limit = limit;
+    spender.isPastDue &&= used > limit;
   });
+  if (spender.claim > 0n && limit > 0n) return { ...order, refusal: 'in_arrears' };
   return { ...order, needsUpgrade: limit < spender.limit && limit < -spender.balance };
 }
 
@@ -80,9 +107,31 @@ function payIn(customers: Customers, spender: Spender, amount: bigint): Order {
   const transfer = payment(customers.institution.own('cash'), spender.account, amount);
   const order = customers.plain(`cash for ${spender.party}`, transfer, () => {
     spender.balance += amount;
+    spender.isPastDue &&= -spender.balance > spender.limit;
     customers.model.cash += amount;
   });
   return spender.isClosed ? { ...order, refusal: 'credit_account_already_closed' } : order;
+}
+
+function writeOff(customers: Customers, spender: Spender): Order {
+  const asked = { party: spender.party, id: id() };
+  const send = () => writeOffOverdraft(customers.institution, asked);
+  return bankOrder(`the write-off of ${spender.party}`, asked.id, send, () => {
+    const claim = spender.interest - spender.balance;
+    customers.model.today.expenses += claim;
+    Object.assign(spender, { balance: 0n, limit: 0n, interest: 0n, isPastDue: false, claim });
+  });
+}
+
+function recover(customers: Customers, spender: Spender, amount: bigint): Order {
+  const asked = { party: spender.party, id: id(), amount };
+  const send = () => recoverOverdraft(customers.institution, asked);
+  const recovered = amount < spender.claim ? amount : spender.claim;
+  return bankOrder(`a recovery from ${spender.party}`, asked.id, send, () => {
+    customers.model.today.income += recovered;
+    spender.balance -= recovered;
+    spender.claim -= recovered;
+  });
 }
 
 function leave(customers: Customers, spender: Spender): Order {
@@ -93,5 +142,6 @@ function leave(customers: Customers, spender: Spender): Order {
     customers.model.credit(heir, spender.balance - spender.interest);
     Object.assign(spender, { balance: 0n, limit: 0n, interest: 0n, isClosed: true });
   });
-  return spender.balance < spender.interest ? { ...order, refusal: 'account_in_use' } : order;
+  const owes = spender.balance < spender.interest || spender.claim > 0n;
+  return owes ? { ...order, refusal: 'account_in_use' } : order;
 }

@@ -1,3 +1,4 @@
+import { retireAuditKeys, rotateAuditKeys } from './audit-keys.ts';
 import { damageDisk } from './bad-disk.ts';
 import {
   archive,
@@ -11,15 +12,8 @@ import {
 } from './books.ts';
 import { loseCity, restore } from './disasters.ts';
 import type { Life } from './life.ts';
-import {
-  grow,
-  isUpgraded,
-  moveUnit,
-  renewCertificates,
-  replaceDisk,
-  rotateAuditKeys,
-  upgrade,
-} from './servers.ts';
+import { bootWithWrongClock, restoreSnapshot } from './mishaps.ts';
+import { grow, isUpgraded, moveUnit, renewCertificates, replaceDisk, upgrade } from './servers.ts';
 import { cosign } from './witness.ts';
 
 export interface LifeStep {
@@ -53,6 +47,12 @@ function losing(name: string, salvages: boolean): LifeStep {
   return { ...step, weight: (life, taken) => step.weight(life, taken) / 2 };
 }
 
+/** Returns a rare step that needs this release on all servers. */
+function afterUpgrade(name: string, take: LifeStep['take'], seconds: number): LifeStep {
+  const step = rare(name, take, seconds);
+  return { ...step, weight: (life, taken) => (isUpgraded(life) ? step.weight(life, taken) : 0) };
+}
+
 const GROWING = rare('grow', grow, 15);
 
 const STEPS: readonly LifeStep[] = [
@@ -75,6 +75,9 @@ const STEPS: readonly LifeStep[] = [
   rare('move a unit', moveUnit, 15),
   { ...GROWING, weight: (life, taken) => life.setting.spareUnits * GROWING.weight(life, taken) },
   rare('rotate audit keys', rotateAuditKeys, 3),
+  afterUpgrade('retire audit keys', retireAuditKeys, 5),
+  afterUpgrade('restore a snapshot', restoreSnapshot, 25),
+  afterUpgrade('boot with a wrong clock', bootWithWrongClock, 20),
   rare('cosign', cosign, 2),
   losing('lose a city', false),
   losing('lose a city and salvage', true),
