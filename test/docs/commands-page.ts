@@ -67,7 +67,23 @@ function sectionOf(path: string, command: Command, usualWaitMs: number): string[
     [escaped(command.description()), ...sharedOf(command, usualWaitMs)].join(' '),
     `\`\`\`text\nUsage: ${help.commandUsage(command)}\n\n${below}\`\`\``,
     ...(rows.length === 0 ? [] : [table(['Option', 'Meaning'], rows)]),
+    ...groupsOf(command),
   ];
+}
+
+/** Returns a heading and a table for each group of options that only this command has. */
+function groupsOf(command: Command): string[] {
+  const headings = new Set(
+    command.options.flatMap(({ helpGroupHeading }) => helpGroupHeading ?? []),
+  );
+  const listedElsewhere = new Set(['Options:', CONNECTION_OPTIONS, SETTINGS_HEADING]);
+  return [...headings.difference(listedElsewhere)].flatMap((heading) => [
+    escaped(heading),
+    table(
+      ['Option', 'Meaning'],
+      optionsUnder(command, heading).map((one) => rowOf(command, one)),
+    ),
+  ]);
 }
 
 function sharedOf(command: Command, usualWaitMs: number): string[] {
