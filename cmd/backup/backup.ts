@@ -52,7 +52,7 @@ export function register(program: Command): void {
     .optionsGroup('To add a cut (the default mode):')
     .option(
       '--max-rate <n>',
-      "copy at most this many records a second, 10,000 or more; a transfer has one to three records (default: 40000, or four times the cluster's rate since the last cut if that is higher)",
+      "back up at most this many records a second, 10,000 or more; a transfer has one to three records (default: 40000, or four times the cluster's rate since the last cut if that is higher)",
     )
     .addOption(
       new Option(

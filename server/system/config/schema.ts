@@ -193,7 +193,7 @@ const limitsSchema = z.strictObject({
     .default(7 * 86_400_000)
     .meta({
       description:
-        'The period of the background check, which reads all books and audit files of the server and fetches corrupt files again. 0 turns the check off, even for indexes that arrived in a snapshot.',
+        'The period of the background check, which reads all books and audit files of the server and fetches corrupt files again. 0 disables the check, even for indexes that arrived in a snapshot.',
       unit: 'ms',
     }),
   clockJumpSeconds: z.int().min(0).max(86_400).default(60).meta({
@@ -202,7 +202,7 @@ const limitsSchema = z.strictObject({
   }),
   slowRequestMs: z.int().min(0).max(3_600_000).default(1_000).meta({
     description:
-      'A request that takes at least this long is [logged](../operate/monitor.md#a-slow-payment) with its trace. 0 turns this logging off.',
+      'A request that takes at least this long is [logged](../operate/monitor.md#a-slow-payment) with its trace. 0 disables this logging.',
     unit: 'ms',
   }),
   diskReserveBytes: bytes(0, 1_048_576 * MIB, 512 * MIB).meta({
