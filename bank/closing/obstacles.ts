@@ -38,7 +38,7 @@ async function loansAgainst(institution: Institution, { id }: Account): Promise<
       ? (await nextVersion(loan)).number > 0
       : (await findGrant(loan)) !== undefined;
     if (!isOpen) {
-      found.push(`${name} is being opened (repeat an interrupted opening, then cancel it)`);
+      found.push(`${name} is being opened (if interrupted, repeat that; then cancel the loan)`);
       continue;
     }
     const { undrawn, claim } = await readCredit(loan);

@@ -113,7 +113,7 @@ export async function awaitRemoval(
 ): Promise<string> {
   const who = `server ${ids.join(', ')}`;
   const last = await watchCluster(client, flags, `${who} leaves`, (state) =>
-    unitsLeft(state, 'still use it, or wait for its replacement', (unit) => {
+    unitsLeft(state, 'still use it, or are waiting for its replacement', (unit) => {
       const { latest, holders, isPlaced } = unit;
       if (latest === undefined || (isPlaced && !isSettledIn(state, unit))) return true;
       const named = [...latest.voters, ...latest.learners, ...(isPlaced ? holders : [])];
