@@ -3,10 +3,10 @@
 // constant OPTIONS below lists the options. It needs only Node 18.4 or later, or a browser (see
 // verifyBundle). The format is specified in docs/reference/audit-format.md.
 //
-// Exit 0: VERIFIED, with keys from outside the bundle.
-// Exit 3: SELF-CONSISTENT, but only with keys that the bundle itself names.
-// Exit 1: FAILED. Each failure has a reason code.
-// Exit 2: invalid arguments.
+// Exit 0: VERIFIED. All claims hold under your policy, a list of keys from outside the bundle.
+// Exit 1: FAILED. A claim does not hold. Its line has a reason code, which REASONS below explains.
+// Exit 2: The arguments or one of your own files are invalid, or --csv could not be written.
+// Exit 3: SELF-CONSISTENT. You gave no policy, so only the bundle's own keys were used.
 //
 // All input may be hostile: numbers are parsed before they are used, and any error is a failure.
 // The bank has all keys, so a signature alone proves nothing: each claim must lead by hashes to
@@ -14,89 +14,89 @@
 // each gap gets a warning with the code `unbound`.
 
 const REASONS = {
-  account_elsewhere: 'an account belongs to another unit',
-  account_foreign: 'an account is not in the scope, or was not created in this time',
-  account_missing: 'a record moves an account that is not there',
-  account_twice: 'an account is there twice',
-  accounts_omitted: 'not all accounts of the ledger are there',
-  backdated: 'a record or a seal has an earlier time than a seal before it',
-  balance_range: 'a balance goes below 0, or above what there may be',
-  base64: 'not base64 in its only canonical form',
-  bundle_form: 'bundle.json is malformed, or is for a newer verifier',
-  checkpoint_differs: 'a proof leads to another checkpoint than that of its folder',
-  content_hash: 'a content is not the one that was logged',
+  account_elsewhere: 'an account is stored in a unit (shard) that it does not belong to',
+  account_foreign: "an account is outside the bundle's scope, or was not created in its period",
+  account_missing: 'a record or a seal refers to an account that is missing',
+  account_twice: 'an account appears twice',
+  accounts_omitted: "some of the ledger's accounts are missing from the bundle",
+  backdated: 'a record or a seal is dated earlier than an entry that precedes it in the log',
+  balance_range: 'a sum of debits or credits is below 0, or above the largest possible amount',
+  base64: 'a value is not valid, canonical base64',
+  bundle_form: 'bundle.json is malformed, or needs a newer verifier',
+  checkpoint_differs: "a proof's checkpoint differs from the checkpoint in the same folder",
+  content_hash: 'the data of a log entry does not match the hash that was logged for it',
   dropped_unproved:
-    'both bundles must have all books from the same epoch on, and reach past the promotion',
-  epoch_form: 'the leaf is not the entry of that epoch',
-  file_changed: 'a file is not as it was signed',
-  file_huge: 'a text is longer than any that Evenkeel writes',
-  file_length: 'a file does not hold whole rows',
+    'both bundles must be exports of all books, start at the same epoch, and extend past the promotion',
+  epoch_form: 'the log entry is not a valid entry for this epoch',
+  file_changed: 'a file does not match its entry in the signed manifest',
+  file_huge: 'a text file is larger than any that Evenkeel writes',
+  file_length: 'a file has the wrong length for the data that it must contain',
   file_missing: 'a file is missing',
   file_unlisted: 'a file is not in the manifest',
-  file_unproved: 'nothing proves what this file says',
+  file_unproved: 'the bundle has a file that no proof covers',
   former_open:
-    "a witness could still cosign another cluster's logs of these books, and so a second past; have the bank close them with 'audit witness --close'",
-  key_form: 'not a verifier key, or its id is not its own',
-  key_type: 'only Ed25519 keys can be checked here, so ask the owner for one',
-  key_unusable: 'not an Ed25519 key, or no Ed25519 here: use a newer Node or browser',
+    "a witness could still cosign another cluster's logs of these books, so a second history could exist; have the bank close those logs with 'audit witness --close'",
+  key_form: 'a public key is malformed, or its id does not match the key',
+  key_type: "this verifier supports only Ed25519 keys; ask the key's owner for an Ed25519 key",
+  key_unusable: 'not a valid Ed25519 key, or your Node or browser is too old to check Ed25519',
   leaf_unbound:
-    "a record lies beyond the bundle's last epoch, so it could still be changed; ask for a new bundle",
+    "a record is newer than the bundle's last epoch, so the bank could still change it; ask for a new bundle",
   log_closed:
-    'the bank has closed these logs in favour of another cluster; ask for a bundle of that one',
-  log_foreign: 'this is of another log',
+    'the bank has closed these logs, because another cluster has replaced this cluster; ask for a bundle from the new cluster',
+  log_foreign: 'a checkpoint or the manifest belongs to a different log',
   log_forked:
-    'the older log is not a prefix of this one: something was changed after it had been shown',
-  log_root: 'the records are not those of the log: one was changed, left out, added or moved',
-  log_shrank: 'the log was longer before',
-  log_unknown: 'the policy has no key of this log',
-  key_retired: 'it is signed by a key that was retired before it was made',
+    'the log does not begin with its older version: an entry was changed after it had been shown',
+  log_root: "the records do not match the log's hash: one was changed, left out, added or moved",
+  log_shrank: 'the log is shorter than an earlier version of it',
+  log_unknown: 'the policy has no key for this log',
+  key_retired: 'a signature was made with a key that had already been retired',
   logs_unlisted:
     "your list of witnesses has no 'log' line, so a witness may cosign these books under another name too",
   malformed: 'the data is not in any format that Evenkeel writes',
   manifest_form: 'the manifest has a malformed line',
-  manifest_signature: 'the manifest must have one signature, by a key of the policy',
+  manifest_signature: 'the manifest must have exactly one signature, by a key in the policy',
   note_changed: "a transfer's note is not the one that was logged",
-  note_form: 'not a signed note',
+  note_form: 'a signed file, such as a checkpoint or the manifest, is malformed',
   note_late: "a transfer's note or hold was logged after a seal that covers the transfer",
-  note_not_erased: "a transfer's note is shown as erased, and no record of an erasure follows it",
-  note_withheld: "a transfer's note, or the hold that it may come from, is left out",
-  number: 'not a count, or one above 2^53',
+  note_not_erased: "a transfer's note is shown as erased, but its erasure is not in the log",
+  note_withheld: "a transfer's note, or the hold that may carry that note, is missing",
+  number: 'a count is not a whole number from 0 to 2^53 - 1',
   past_unproved:
-    'the logs are not shown to begin with all that a witness saw of a former cluster; have the bank account for what was lost, then give --accept-lost with this id',
-  period_short: 'the bundle does not cover the period that you need; ask for a longer one',
-  policy_form: 'the policy has a malformed line, or not exactly one quorum',
-  postdated: 'a record is dated after its seal, or a seal after the time at which it was seen',
-  proof_form: 'not a proof with an entry',
-  proof_index: 'the proof is of another leaf, or its rows are out of order',
+    "there is no proof that the logs begin with everything that a witness saw of a former cluster; have the bank explain what was lost, then give --accept-lost with this cluster's id",
+  period_short: 'the bundle does not cover the period that you need; ask for a longer period',
+  policy_form: 'the policy has a malformed line, or does not have exactly one quorum line',
+  postdated: 'a record is dated after its seal, or a seal is dated later than it was observed',
+  proof_form: 'a proof is malformed',
+  proof_index: 'the proof is for a different log entry, or its rows are out of order',
   proof_length: 'the proof has too few or too many hashes',
-  proof_root: 'the proof leads to another root',
-  quorum_missing: 'too few cosignatures for the quorum of the policy',
-  record_foreign: 'a record does not belong here',
+  proof_root: 'the proof does not lead to the expected root hash',
+  quorum_missing: 'the checkpoint has fewer cosignatures than the policy requires',
+  record_foreign: 'a record is not of the kind, or for the subject, that is expected here',
   record_form: 'a record has an unknown version or leg',
   record_order: 'records are not in the order of the log',
   rival_successor:
-    'the bank has closed a former cluster in favour of another one, whose logs are still open; ask for a bundle of that one',
-  scope_other: 'the bundle is not of the kind that you need',
+    'the bank has closed a former cluster and named a different cluster as its successor, whose logs are still open; ask for a bundle from that successor',
+  scope_other: 'the bundle does not have the scope that you need',
   seal_order: 'a seal does not follow the one before it',
-  signature_missing: 'the log has not signed its checkpoint',
-  signature_wrong: 'a signature does not fit its text',
-  slots_differ: 'units do not agree on where accounts live: one could be in two of them',
-  since_needed: 'name the older checkpoint: --since FILE',
-  since_unproved: 'the bundle has no proof from that checkpoint on: export it with --since',
-  stale: 'the bundle was sealed before you asked for it; ask for a new one',
-  statement_changed: 'the postings up to the older checkpoint are not those that it binds',
+  signature_missing: "the checkpoint is not signed with the log's key",
+  signature_wrong: 'a signature does not match the signed text',
+  slots_differ: 'the units disagree on which unit stores an account, so it could exist twice',
+  since_needed: 'give your older checkpoint with --since FILE',
+  since_unproved: 'the bundle has no proof for your checkpoint; have it exported with --since',
+  stale: 'the bundle was sealed before you asked for it; ask for a new bundle',
+  statement_changed: 'the postings up to your older checkpoint do not match that checkpoint',
   statement_incomplete: 'a posting was left out, added, moved or changed',
-  states_root: 'balances are not those that were sealed',
+  states_root: 'the balances do not match the seal',
   text_form: 'a text is not UTF-8',
-  totals_root: 'totals are not those that were sealed',
-  transfer_twice: 'one unit has booked two transfers with one id',
+  totals_root: 'the totals do not match the seal',
+  transfer_twice: 'one unit has booked two transfers with the same id',
   unbalanced: 'debits do not equal credits',
-  unbound: 'a part is not bound by the checkpoint, as the warnings say; ask for a new bundle',
-  uncleared: 'money was sent that has neither arrived nor is on its way',
-  unit_missing: 'not all units are there',
+  unbound: 'the checkpoint does not cover all the data (see the warnings); ask for a new bundle',
+  uncleared: 'money that was sent between units has neither arrived nor is listed as in transit',
+  unit_missing: 'a unit (shard) is missing from the bundle',
   unmatched: 'a transfer between units differs on its two sides, and is not listed as in transit',
   unwitnessed: "the witness's file does not cover this bundle; ask for one made with --bundle",
-  witnesses_missing: 'too few of your witnesses have cosigned all logs for your quorum',
+  witnesses_missing: 'fewer of your witnesses have cosigned all logs than your quorum requires',
 };
 
 /**
@@ -543,7 +543,7 @@ export function parsePolicy(bytes) {
     must(
       keys.add(hex(key.publicKey)).size > known,
       'policy_form',
-      `the key of ${key.name} stands twice`,
+      `the key of ${key.name} is listed twice`,
     );
     must(key.type === type, 'policy_form', `the key of ${key.name} is of the wrong kind`);
     return key;
@@ -902,7 +902,7 @@ function checkTotals(groups, seal, content) {
     join(...content.totals),
     join(...groups.map(withoutHash)),
     'totals_root',
-    'the content has others',
+    "the seal's data has different totals",
   );
   mustBalance(groups);
 }
@@ -1766,7 +1766,7 @@ class Replay {
         difference,
       );
     }
-    must(accounts.byId.size === sealed.byId.size, 'account_foreign', 'not among those sealed');
+    must(accounts.byId.size === sealed.byId.size, 'account_foreign', 'not in the seal');
   }
 }
 
@@ -2895,7 +2895,7 @@ function checkExpected(
   // A statement proves a balance too.
   const isKind = kind === scope.kind || (kind === 'balance' && scope.kind === 'account');
   const isIt = isKind && (subject && `${BigInt(subject)}`) === own;
-  must(isIt, 'scope_other', `it is ${scope.kind}${own && `:${own}`}, and not ${expect}`);
+  must(isIt, 'scope_other', `it is ${scope.kind}${own && `:${own}`}, not ${expect}`);
   if (!hasRecords(scope) || kind === 'balance') return [`it is ${expect}`];
   const sizes = ownSince
     .map((bytes) => parseCheckpoint(utf8.encode(keptText(bytes))))
@@ -2926,7 +2926,7 @@ const CLOCK_SKEW_NS = 600_000_000_000n;
  */
 function checkFresh(logs, { first: asked }) {
   for (const { range, folder, sightings } of logs) {
-    must(range !== null, 'scope_other', 'it has no seal, and so no time');
+    must(range !== null, 'scope_other', 'it has no seal, so --asked cannot be checked');
     const { timestamp } = range.sealTo;
     const seen = [BigInt(Date.now()) * 1_000_000n, sightings.at(-1)?.time ?? timestamp];
     must(timestamp >= asked, 'stale', `${folder} at ${timeText(timestamp)}`);
@@ -3271,7 +3271,7 @@ export function parseLabels(bytes) {
       const key = account === undefined ? `${ledger}/${code}` : BigInt(account);
       labels.set(key, [...(labels.get(key) ?? []), label.normalize()]);
     } catch {
-      throw new Error(`line ${line} is not one of 'evenkeel audit labels'`);
+      throw new Error(`line ${line} is not in the format of 'evenkeel audit labels'`);
     }
   }
   return labels;
@@ -3617,7 +3617,7 @@ export async function verifyBundle(bundle, options = {}) {
     // Scopes without a period have no seals that could prove other epochs or times.
     const isWhole = info.fromEpoch === 0 && info.toEpoch === size;
     const isTimeless = info.units.every((unit) => unit.fromTime === '0' && unit.toTime === '0');
-    must(hasPeriod || (isWhole && isTimeless), 'bundle_form', 'a period that nothing proves');
+    must(hasPeriod || (isWhole && isTimeless), 'bundle_form', 'its period has no proof');
     const found = await checkBound(logs, kind === 'consistency' || info.version >= 4);
     for (const epoch of info.since ?? []) await linkOlder(logs, epoch);
     return found;
@@ -3754,7 +3754,7 @@ export async function verifyDropped(bundle, lost, options) {
       must(
         b.toEpoch === size,
         'dropped_unproved',
-        `the former ones end at epoch ${b.toEpoch} of ${size}`,
+        `the former cluster's bundle ends at epoch ${b.toEpoch}, but its checkpoint has ${size} epochs`,
       );
       return [
         `all books after epoch ${a.fromEpoch}, the former ones up to epoch ${b.toEpoch}`,
@@ -3825,9 +3825,7 @@ async function mustLieOutside(folder, file) {
   const { relative, isAbsolute } = await import('node:path');
   const path = relative(await realpath(folder), await realpath(file));
   if (path.startsWith('..') || isAbsolute(path)) return;
-  throw new Error(
-    `${file} lies in the bundle and proves nothing about it: take one from elsewhere`,
-  );
+  throw new Error(`${file} is inside the bundle, so it may be forged: use a trusted source`);
 }
 
 /** Reads a file. Adds its name to Node's EISDIR error, which has none. */
@@ -3857,7 +3855,7 @@ async function readPolicy(file, parse = parsePolicy) {
     () => false,
   );
   if (isOfBundle)
-    throw new Error(`${file} lies in a bundle and proves nothing: take one from elsewhere`);
+    throw new Error(`${file} is inside a bundle, so it may be forged: use a trusted source`);
   return bytes;
 }
 
@@ -3878,7 +3876,7 @@ async function readSince(file, { policy, formerPolicy }) {
   } catch (error) {
     const advice =
       error.code === 'log_unknown' ? '; after a restore or promotion, add --former-policy' : '';
-    throw new Error(`${file} is not a checkpoint to compare with: ${error.message}${advice}`);
+    throw new Error(`${file} is not a usable older checkpoint: ${error.message}${advice}`);
   }
   return bytes;
 }
@@ -3977,7 +3975,7 @@ async function readOptions(args) {
     const flag = args[i];
     if (!flag.startsWith('-')) {
       // A second folder would seem to have been checked too.
-      if (options.folder !== undefined) throw new Error(`${flag}: one folder at a time`);
+      if (options.folder !== undefined) throw new Error(`${flag}: give only one folder`);
       options.folder = flag;
       continue;
     }
@@ -3985,7 +3983,7 @@ async function readOptions(args) {
       const all = Object.entries(OPTIONS).map(([name, [what = '']]) =>
         [name, what].join(' ').trim(),
       );
-      throw new Error(`${flag} is not an option; the options are ${all.join(', ')}`);
+      throw new Error(`${flag} is not an option; see README.txt. Options: ${all.join(', ')}`);
     }
     const [what, parse] = OPTIONS[flag];
     if (what !== undefined && args[++i] === undefined)
@@ -4004,7 +4002,7 @@ async function parseArguments(args) {
   const misuse = [
     [
       (options.witnesses === undefined) !== (options.witnessed.length === 0),
-      "--witnesses, your own list, and --witnessed, the bank's files, need each other",
+      "give --witnesses (your own list of witnesses) and --witnessed (the bank's files of cosignatures) together",
     ],
     [dropped && !(policy && options.formerPolicy), '--dropped needs --policy and --former-policy'],
     [
@@ -4076,7 +4074,7 @@ export async function main(
     for (const { subject, code, text } of warnings) print(`WARN ${subject} [${code}]: ${text}`);
     print(verdict);
     if (verdict === 'SELF-CONSISTENT')
-      print('Only a policy from outside the bundle tells whose books these are: --policy FILE');
+      print('To check whose books these are, give --policy FILE with keys from outside the bundle');
   }
   return { VERIFIED: 0, FAILED: 1, 'SELF-CONSISTENT': 3 }[verdict];
 }

@@ -231,12 +231,12 @@ describe('the program', () => {
     [[join(folder, 'nowhere')], 'nowhere'],
     [[folder, '--policy'], 'needs a file'],
     [[folder, '--policy', join(folder, 'none')], 'none'],
-    [[folder, '--policy', join(folder, 'policy.txt')], 'lies in a bundle'],
-    [[tmpdir(), '--policy', join(folder, 'policy.txt')], 'lies in a bundle'],
+    [[folder, '--policy', join(folder, 'policy.txt')], 'is inside a bundle'],
+    [[tmpdir(), '--policy', join(folder, 'policy.txt')], 'is inside a bundle'],
     [[tmpdir(), '--policy', noText], 'not UTF-8'],
-    [[folder, '--since', join(folder, 'policy.txt')], 'lies in the bundle'],
+    [[folder, '--since', join(folder, 'policy.txt')], 'is inside the bundle'],
     [[folder, '--force'], 'not an option'],
-    [[folder, folder], 'one folder at a time'],
+    [[folder, folder], 'give only one folder'],
   ])('exits with 2 for invalid arguments: %j', async (args, message) => {
     const log = console.error;
     console.error = (line: string) => errors.push(line);

@@ -49,10 +49,10 @@ describe("the auditor's own files", () => {
 
   const [origin, size, root] = checkpoint.split('\n');
   it.each([
-    ['that is cut short', checkpoint.slice(0, -20), 'not base64'],
-    ['without its signatures', `${origin}\n${size}\n${root}\n`, 'not a signed note'],
-    ['with another size', checkpoint.replace(`\n${size}\n`, '\n1\n'), 'does not fit its text'],
-    ['of another bank', checkpoint.replaceAll('c0ffee', 'decade'), 'no key of this log'],
+    ['that is cut short', checkpoint.slice(0, -20), 'not valid, canonical base64'],
+    ['without its signatures', `${origin}\n${size}\n${root}\n`, 'the manifest, is malformed'],
+    ['with another size', checkpoint.replace(`\n${size}\n`, '\n1\n'), 'match the signed text'],
+    ['of another bank', checkpoint.replaceAll('c0ffee', 'decade'), 'no key for this log'],
     [
       'in another encoding',
       Buffer.from(checkpoint.replaceAll('\u2014', '\u0097'), 'latin1'),
@@ -61,6 +61,6 @@ describe("the auditor's own files", () => {
   ])('a checkpoint %s is exit 2 and no verdict on the bank', async (_, kept, why) => {
     const outcome = await verdictBy(logs.policy, kept);
     expect(outcome).toEqual({ code: 2, verdict: undefined, error: expect.stringContaining(why) });
-    expect(outcome.error).toContain('kept.txt is not a checkpoint to compare with');
+    expect(outcome.error).toContain('kept.txt is not a usable older checkpoint');
   });
 });
