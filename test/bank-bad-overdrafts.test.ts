@@ -181,7 +181,7 @@ describe('an account beyond its limit', () => {
       /overdraft .* is 2 days past due/,
     );
     expect(await message(one.set(1_500_01n))).toMatch(
-      /overdraft .* is 2 days past due, so the limit can't rise; .* no more than is overdrawn/,
+      /overdraft .* is 2 days past due, so the limit can't rise; .* at most the overdrawn amount/,
     );
     await one.set(1_500_00n);
     await draw(loan, { id: id(), amount: 1n });

@@ -167,8 +167,8 @@ describe('closing an account', () => {
         /deposit 4 /,
         /hold \w+ reserves 6\.00/,
         /hold \w+ reserves 5\.00/,
-        /block \w+ stands/,
-        /block \w+ stands/,
+        /block \w+ is active/,
+        /block \w+ is active/,
       ].map((pattern) => expect.stringMatching(pattern)),
     );
     expect(await rows()).toEqual(was);

@@ -141,7 +141,7 @@ describe('what happens at the same time', () => {
     ]);
     // This close has kept no balances, which the check must notice.
     expect(await wrong()).toContain(
-      'code 1110: the cut kept 0.00, and its accounts add up to 1000.00 (Loans to customers)',
+      "code 1110: the day's close recorded 0.00, but the accounts add up to 1000.00 (Loans to customers)",
     );
     await close(2);
     expect((await work()).map(({ totals }) => totals[0]!.amount)).toEqual([1_00n, 1_00n, 4_00n]);

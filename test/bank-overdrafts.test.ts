@@ -220,7 +220,9 @@ describe('interest', () => {
     await bank.pay(due!.id, institution.own('accrued'), 0n, used);
     expect(await bank.wrong()).toEqual([expect.stringMatching(/used 1000\.00 .* on 700\.00/)]);
     await bank.close(29);
-    expect(await bank.wrong()).toEqual(['accrued interest is 2.00, and the loans owe 1.70 of it']);
+    expect(await bank.wrong()).toEqual([
+      'accrued interest is 2.00, but the loans have accrued 1.70',
+    ]);
   });
 });
 

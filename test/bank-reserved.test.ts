@@ -181,7 +181,7 @@ describe('in a reserved ledger', () => {
     const order = () => ({ ledger, borrower: `${party}`, id: `${id()}`, amount: '1' });
     expect(await refusal(repay(loan, { id: id(), amount: 1n }))).toBe(DENIED);
     await expect(asCards.call(Bank.method.repay, order())).rejects.toThrow(
-      /lender there, since it is reserved/,
+      /lender there, because the ledger is reserved/,
     );
     expect((await asCards.call(Bank.method.getLoan, { ledger, borrower: `${party}` })).status).toBe(
       BankStatus.OK,

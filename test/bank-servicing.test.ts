@@ -623,7 +623,7 @@ describe('an imported loan', () => {
       ...[-1, 4, 0].map((i) => ({ ...running, asOf: FIRST + i })),
     ]);
     expect(plans).toMatchObject([
-      { message: expect.stringContaining('next-due: lies before 2024-01-04') },
+      { message: expect.stringContaining('next-due: is before 2024-01-04') },
       ...Array(2).fill({ message: expect.stringContaining('as-of: must be from 2024-01-01') }),
       { asOf: FIRST, running: 2_00n },
     ]);
@@ -715,7 +715,7 @@ describe('an imported loan', () => {
   it('keeps a due day that the next month lacks, and is refused with its field', async () => {
     const { institution } = await newBank([EVEN], { chart });
     expect(await message(LoanImport.against(institution, 2991))).toMatch(
-      /against: 2991 is no code/,
+      /against: 2991 is not the code/,
     );
     const importing = await LoanImport.against(institution, 2990);
     const monthly = {

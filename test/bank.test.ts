@@ -319,7 +319,7 @@ describe('books that somebody has meddled with', () => {
       loan.transfer(77, institution.own('accrued'), institution.own('cash'), 1n),
     );
     await close(0);
-    expect(await wrong()).toEqual(['accrued interest is 0.01, and the loans owe 0.00 of it']);
+    expect(await wrong()).toEqual(['accrued interest is 0.01, but the loans have accrued 0.00']);
   });
 
   it('stop the work at a day that has another total', async () => {

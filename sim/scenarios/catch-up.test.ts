@@ -158,7 +158,7 @@ test('C142 it does not start over an older log that was put back under its books
   const present = world.host(LATE).copyLog();
   putBack();
   expect(refusalOf(rehearsal)).toMatch(
-    /^books_ahead: the books of unit 1 .* add it under a new id/,
+    /^books_ahead: the books of unit 1 .* add the server under a new id/,
   );
   // Nothing was changed, so all goes on with the server's own log.
   present();

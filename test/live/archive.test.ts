@@ -304,7 +304,7 @@ test('no horizon passes an open day, and a day that one has passed is closed fro
   const [ann, bob] = [await cluster.as(ROOT), await cluster.as('cert:bob')];
   const archive = (...ignoredLedgers: number[]) =>
     ann.call(Cluster.method.archive, { horizon: JSON.stringify(horizon), ignoredLedgers });
-  const dayOpen = /^FAILED_PRECONDITION day_open: \D* for ledger 7001, or pass \D*$/;
+  const dayOpen = /^FAILED_PRECONDITION day_open: \D* for ledger 7001, or skip \D*$/;
   await expect(archive()).rejects.toThrow(dayOpen);
   await expect(archive(7_003)).rejects.toThrow(dayOpen);
   await expect(archive(7_001)).rejects.toThrow(/day_open: .* of ledger 7003 can't be read/);

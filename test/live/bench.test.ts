@@ -25,7 +25,7 @@ test('bench measures latency at the requested rate, also without coalescing', as
 test('bench refuses a rate that the servers have not reached', async () => {
   const end = await bench('--zones 1 --accounts 100 --seconds 1 --rate 1000000 --no-bundles');
   expect([end.code, end.stdout]).toEqual([2, '']);
-  expect(end.stderr).toContain('so 1000000 have no latency');
+  expect(end.stderr).toContain("so latency can't be measured at 1000000 a second");
 }, 60_000);
 
 test('bench says that options before a subcommand have no effect', async () => {

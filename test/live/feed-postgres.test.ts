@@ -316,7 +316,7 @@ describe.skipIf(BIN === undefined)(`the feed into PostgreSQL${NEEDS}`, () => {
       expect(await query('table whole.feed_positions')).toEqual([]);
       await target.write(runOf(5n));
       await query('update whole.feed_state set writes = 0');
-      await expect(target.write(runOf(6n))).rejects.toThrow('lacks writes');
+      await expect(target.write(runOf(6n))).rejects.toThrow('is missing writes');
       expect(await countIn('whole')).toBe(1);
     });
 

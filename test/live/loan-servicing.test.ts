@@ -147,7 +147,7 @@ describe('loan import', () => {
     }
     const bank = await importing({ firstDay: '2024-02-01' }, { ...terms, from: '2024-02-01' });
     const line = `loan import ${saved('book.csv', lines.join('\r\n'))} ${IMPORT}`;
-    expect(await say(bank, `${line} --dry-run`)).not.toMatch(/another next instalment/);
+    expect(await say(bank, `${line} --dry-run`)).not.toMatch(/a different next instalment/);
     expect(await say(bank, line)).toMatch(/^0 .*12 loans imported/s);
     const imported = await Promise.all(
       loans.map(({ party }) => Loan.load(bank.institution, party, 1)),
@@ -193,7 +193,7 @@ describe('loan import', () => {
     const file = saved('german.csv', Buffer.from(`\uFEFF${german}`, 'utf16le'));
     const columns = '--column borrower=Kunde --column principal=Saldo';
     expect(await say(bank, `loan import ${file} ${IMPORT} ${columns} --dry-run`)).toMatch(
-      /^0 .*1 loan would have another.*400\.00/s,
+      /^0 .*1 loan would have a different.*400\.00/s,
     );
     expect(await bookOf(bank)).toBe(0);
   });
@@ -217,10 +217,10 @@ describe('loan import', () => {
     await bank.close(19);
     const line = (rows: number) =>
       `loan import ${saved('older.csv', [HEAD, ...rowsOf(rows)].join('\n'))} ${IMPORT}`;
-    expect(await say(bank, line(1))).toMatch(/^2 .*next_due: lies before 2024-01-21/s);
+    expect(await say(bank, line(1))).toMatch(/^2 .*next_due: is before 2024-01-21/s);
     expect(await say(bank, `${line(1)} --as-of 2024-01-22`)).toMatch(/^2 .*--as-of: must be/s);
     expect(await say(bank, `${line(1)} --as-of 2024-01-10`)).toMatch(/^0 .*1 loan imported/s);
-    expect(await say(bank, line(2))).toMatch(/^2 .*next_due: lies before 2024-01-21/s);
+    expect(await say(bank, line(2))).toMatch(/^2 .*next_due: is before 2024-01-21/s);
     expect(await say(bank, `${line(2)} --as-of 2024-01-10`)).toMatch(
       /^0 .*as of +2024-01-10.*1 loan imported, and 1/s,
     );

@@ -103,7 +103,7 @@ it("prints a customer's month as the manual shows it", async () => {
     /2024-01-25 +2024-01-22 +-500.00 CNY .* Paid in/,
   );
   const early = await offline('statement', IBAN, '--month', '2023-12', ...servers);
-  expect(early.stderr).toContain('--month: the period has none of the business days');
+  expect(early.stderr).toContain('--month: the period is outside the business days');
 });
 
 it('shows notes in transfers, queries and JSON', async () => {
@@ -266,7 +266,7 @@ describe.skipIf(noTools !== null)(`camt.053 ${noTools ?? ''}`, () => {
     expect(short).toMatchObject({
       code: 2,
       stdout: '',
-      stderr: expect.stringContaining('lacks a part of the days'),
+      stderr: expect.stringContaining('is missing part of the days'),
     });
   });
 
