@@ -213,7 +213,8 @@ async function checkAudit(life: Life): Promise<void> {
   await savePolicy(life);
   const before = () => rmSync(office.path('bundle'), { recursive: true, force: true });
   await office.type(`audit export bundle ${since}`, { as: 'backup', before });
-  if (life.hasSucceeded) await closeFormers(life);
+  // The previous release can't close a former cluster's logs.
+  if (life.hasSucceeded && isUpgraded(life)) await closeFormers(life);
   await cosign(life, '--bundle bundle -o seen.json');
   const witnessed = '--witnesses witnesses.txt --witnessed seen.json';
   const papers = isUpgraded(life) ? `--csv ${PAPERS}` : '';
