@@ -1842,7 +1842,7 @@ async function checkUnit(log, { kind, ledger, account }, range) {
     await log.endOfContents(contents);
     checkTotals(rows, sealTo, content);
     const then = timeText(sealTo.timestamp);
-    return [`debits are credits over ${rows.length} groups of accounts at ${then}`, content];
+    return [`debits equal credits over ${rows.length} groups of accounts at ${then}`, content];
   }
   const sealed = await log.accounts('states-to', sealTo);
   const states = Array.from(sealed.byId.values(), ({ state }) => state);
@@ -1870,13 +1870,13 @@ async function checkUnit(log, { kind, ledger, account }, range) {
   const found = `${replay.postings} postings on ${states.length} accounts, none omitted or added, ${periodText(range)}`;
   if (kind === 'ledger') {
     const totals = await checkLedger(log, ledger, sealed, sealTo);
-    return [`ledger ${ledger}: ${found}; debits are credits`, totals];
+    return [`ledger ${ledger}: ${found}; debits equal credits`, totals];
   }
   if (kind === 'account')
     return [
       `${found}; ${accountText(states[0])}: ${balancesOf(states[0])}; ${numberText(log, first)}${limitRemark(idOf(states[0]))}`,
     ];
-  return [`${found}; debits are credits`, replay.content];
+  return [`${found}; debits equal credits`, replay.content];
 }
 
 /**
