@@ -18,7 +18,7 @@ import { type Life, type LifeSetting, UNITS } from './life.ts';
 import { Model } from './model.ts';
 import { Office } from './office.ts';
 import { BUCKET, found, isUpgraded } from './servers.ts';
-import { drawStep, type LifeStep, stepNamed } from './steps.ts';
+import { drawStep, type LifeStep, missedStep, stepNamed } from './steps.ts';
 import { engageWitness } from './witness.ts';
 
 interface Options {
@@ -79,10 +79,12 @@ async function live(root: string): Promise<void> {
   const life = await begin(root, setting, random);
   const taken: string[] = [];
   const lastDay = life.firstDay + days;
-  const goesOn = () =>
-    given ? taken.length < given.length : life.model.day < lastDay || !isUpgraded(life);
-  while (goesOn()) {
-    const step = given?.[taken.length] ?? drawStep(life, taken);
+  const next = () => {
+    if (given) return given[taken.length];
+    const isOver = life.model.day >= lastDay && isUpgraded(life);
+    return isOver ? missedStep(taken) : drawStep(life, taken);
+  };
+  for (let step = next(); step !== undefined; step = next()) {
     const [fault, isOver] = [drawFault(life, step.seconds * 1_000), new AbortController()];
     process.stdout.write(`${clockText()} ${taken.push(step.name)}. ${step.name}`);
     life.customers.start(fail);

@@ -14,6 +14,7 @@ import { bankOrder, type Order, payment } from './orders.ts';
 
 const FIRST_PARTY = 1_000n;
 const OPEN_MAX = 3;
+const BAD_DEBT = 50n * ROUND;
 
 export function spendersOrder(customers: Customers): Order {
   const { model, random } = customers;
@@ -24,7 +25,6 @@ export function spendersOrder(customers: Customers): Order {
   const spender = random.pick(open);
   // The last recovery leaves an odd balance, whose overdraft interest the model can't compute.
   if (spender.balance % ROUND !== 0n || random.chance(0.1)) return leave(customers, spender);
-  if (spender.isPastDue && random.chance(0.5)) return writeOff(customers, spender);
   if (spender.claim > 0n && random.chance(0.8))
     return (amount <= spender.balance ? recover : payIn)(customers, spender, amount);
   if (spender.limit === 0n || random.chance(0.15))
@@ -32,15 +32,23 @@ export function spendersOrder(customers: Customers): Order {
   return random.pick([spend, payIn])(customers, spender, amount);
 }
 
-/** Has a spender use the whole limit, which the bank then ends, so that the overdraft goes bad. */
-export function goBad(customers: Customers): Order[] {
+/** A spender uses a whole new limit, which the bank then ends, so that the overdraft goes bad. */
+export async function goBad(customers: Customers): Promise<void> {
   const spender = customers.model.spenders.find(
-    ({ balance, limit }) => limit > 0n && balance + limit > 0n,
+    ({ isClosed, claim, balance, limit }) =>
+      !isClosed && claim === 0n && balance + limit >= 0n && balance % ROUND === 0n,
   );
-  if (spender === undefined) return [];
-  const amount = spender.balance + spender.limit;
-  const cut = { ...setLimit(customers, spender, 0n), needsUpgrade: true };
-  return [spend(customers, spender, amount), cut];
+  if (spender === undefined) return;
+  await customers.finish([setLimit(customers, spender, spender.limit + BAD_DEBT)]);
+  await customers.finish([spend(customers, spender, spender.balance + spender.limit)]);
+  await customers.finish([setLimit(customers, spender, 0n)]);
+}
+
+/** Returns the write-offs of most overdrafts that are past due. The other customers may still pay. */
+export function writeOffs(customers: Customers): Order[] {
+  return customers.model.spenders
+    .filter(({ isPastDue }) => isPastDue && customers.random.chance(0.7))
+    .map((spender) => writeOff(customers, spender));
 }
 
 /** Spenders pay in the interest on the day on which it is taken, so what they use stays round. */

@@ -55,6 +55,12 @@ function afterUpgrade(name: string, take: LifeStep['take'], seconds: number): Li
 
 const GROWING = rare('grow', grow, 15);
 
+const AFTER_UPGRADE = [
+  afterUpgrade('retire audit keys', retireAuditKeys, 5),
+  afterUpgrade('restore a snapshot', restoreSnapshot, 25),
+  afterUpgrade('boot with a wrong clock', bootWithWrongClock, 20),
+];
+
 const STEPS: readonly LifeStep[] = [
   { name: 'upgrade', take: upgrade, seconds: 6, weight: (life) => (isUpgraded(life) ? 0 : 14) },
   { name: 'close days', take: closeDays, seconds: 15, weight: () => 7 },
@@ -75,9 +81,7 @@ const STEPS: readonly LifeStep[] = [
   rare('move a unit', moveUnit, 15),
   { ...GROWING, weight: (life, taken) => life.setting.spareUnits * GROWING.weight(life, taken) },
   rare('rotate audit keys', rotateAuditKeys, 3),
-  afterUpgrade('retire audit keys', retireAuditKeys, 5),
-  afterUpgrade('restore a snapshot', restoreSnapshot, 25),
-  afterUpgrade('boot with a wrong clock', bootWithWrongClock, 20),
+  ...AFTER_UPGRADE,
   rare('cosign', cosign, 2),
   losing('lose a city', false),
   losing('lose a city and salvage', true),
@@ -90,6 +94,11 @@ export function drawStep(life: Life, taken: readonly string[]): LifeStep {
     Array<LifeStep>(Math.round(10 * step.weight(life, taken))).fill(step),
   );
   return life.random.pick(lots);
+}
+
+/** Returns a step of this release that a life has not taken yet. Every life ends with these. */
+export function missedStep(taken: readonly string[]): LifeStep | undefined {
+  return AFTER_UPGRADE.find(({ name }) => !taken.includes(name));
 }
 
 export function stepNamed(name: string): LifeStep {
