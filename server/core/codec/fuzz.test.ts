@@ -61,7 +61,9 @@ describe.each(DECODERS)('$name', (decoder) => {
           fc.property(validBytes(name), (bytes) => {
             const valid = outcome(decoder, bytes);
             // Values that the types allow may still be out of range, or in the wrong order.
-            expect(valid).toMatch(/^decoded$|, must be |, at most |after|above|: excludes /);
+            expect(valid).toMatch(
+              /^decoded$|, must be |, at most |after|above|: excludes |: must not be set|: is a spread account/,
+            );
           }),
           runs(100),
         );
