@@ -939,7 +939,9 @@ describe(`a base (seed ${seed})`, () => {
     writeFileSync(join(copy, cut.folder, 'base.json'), JSON.stringify(forged));
     await expect(verify(false)).rejects.toThrow(/^base_differs.*not the signed one/);
     writeFileSync(join(copy, cut.folder, 'base.json'), text);
-    await expect(verify(false)).rejects.toThrow(/^base_differs.*not as base.json lists it/);
+    await expect(verify(false)).rejects.toThrow(
+      /^base_differs.*does not match its entry in base.json/,
+    );
   });
 
   it('does not count before its last file is there', async () => {
