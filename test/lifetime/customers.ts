@@ -34,7 +34,7 @@ export const BORROWERS = [7n, 8n, 9n, 10n];
 const WEALTH = 10_000_000_00n;
 const PAUSE_MS = 150;
 const LOANS_MAX = 8;
-/** The most days by which a late credit is backdated. */
+/** Maximum number of days by which a late credit is backdated. */
 const LATE_DAYS_MAX = 200;
 const UNANSWERED_MS_MAX = 240_000;
 const BOOKED = ['created', 'exists', 'exists_archived', 'archived', 'id_too_old'];
@@ -300,7 +300,7 @@ export class Customers {
     return { what: `a transfer of savings, ${id}`, id, payer: party, send, book };
   }
 
-  /** Credits savings as of an earlier day, which may be archived, or before a restore. */
+  /** Draws a credit to savings with an earlier value day, which may precede the archive horizon or a restore. */
   #creditLate(): Order | null {
     const { model, random } = this;
     if (model.savings.length === 0) return null;

@@ -10,7 +10,7 @@ import type { Life } from './life.ts';
 import { drawReplaceable, replaceDisk } from './servers.ts';
 
 const WAIT_MS_MAX = 180_000;
-/** Peers store a server's state within this time, so an older snapshot must be detected. */
+/** Age in ms from which a restored snapshot must be detected, because peers have stored a later state. */
 const DETECTED_MS = 2_000;
 const ORDERS = 10;
 
