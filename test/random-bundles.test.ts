@@ -28,7 +28,9 @@ it.each(Array.from({ length: WORLDS }, (_, i) => firstSeed + i))(
       const period = { from: { epoch: epoch - 1 }, to: { epoch } };
       const { claims } = await verifyBundle(inMemory(filesOf(logs, period)), { policy });
       const clearing = claims.find(({ claim }) => claim === 'clearing');
-      expect(clearing?.text).toMatch(/^each transfer between units has both its sides/);
+      expect(clearing?.text).toMatch(
+        /^each transfer between units has both its debit and its credit/,
+      );
     }
     for (let i = 0; i < BUNDLES; i += 1) {
       const scope = random.pick<BundleScope>([

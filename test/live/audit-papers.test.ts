@@ -116,7 +116,7 @@ test("the demo bank's working papers tie to its balance sheet to the cent", {
   await run(`audit export later --since books/epochs/checkpoint --from ${epoch}`);
   const asked = '--expect all --asked 2023-07-01';
   const first = await run(`audit verify later --policy policy.txt ${asked} ${others}`, 1);
-  expect(first.stdout).toMatch(/are still the first of.*\[period_short\]/s);
+  expect(first.stdout).toMatch(/are unchanged at the start of.*\[period_short\]/s);
 
   await run(`audit prove balance ${IBAN} proof --at 2023-07-13`);
   expect((await run('audit verify proof --policy policy.txt')).stdout).toContain(

@@ -165,5 +165,5 @@ test('a guarded cluster comes back from an encrypted backup in a bucket on new m
   const verdict = await evenkeel(
     `audit verify ${bundle} --policy ${policy} --former-policy ${formerPolicy} ${since}`,
   );
-  expect(verdict).toMatch(/are still the first of evenkeel\/.*^VERIFIED$/ms);
+  expect(verdict).toMatch(/are unchanged at the start of evenkeel\/.*^VERIFIED$/ms);
 }, 300_000);

@@ -102,7 +102,7 @@ test('a cluster comes back from an encrypted base in a bucket, archives again, a
   const provesContinuity = async (name: string, from: number): Promise<void> => {
     expect((await json(`audit export ${file(name)} ${since} ${at}`)).fromEpoch).toBe(from);
     expect(await verify(name, ` --former-policy ${former.policy} ${since}`)).toMatch(
-      /are still the first of/,
+      /are unchanged at the start of/,
     );
   };
   await provesContinuity('bundle-1', epoch);

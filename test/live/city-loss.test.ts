@@ -161,7 +161,7 @@ test('a bank outlives its first city, and accounts for every acknowledged transf
   const verdict = await inOffice(
     'evenkeel audit verify after --policy new-policy.txt --former-policy policy.txt --since kept',
   );
-  expect(verdict).toMatch(/are still the first of evenkeel\/.*^VERIFIED$/ms);
+  expect(verdict).toMatch(/are unchanged at the start of evenkeel\/.*^VERIFIED$/ms);
 
   // The new servers have everything without the promoted one.
   await runbook.type(far, KILL);

@@ -109,8 +109,8 @@ test('notes are proved, fed, backed up and restored, and an erased one stays era
       expect(await outcomeOf(file(`plain-${i}`), by), line).toBe('holds');
   }
   await evenkeel(`audit prove statement ${bob} ${file('after')} --from ${epoch} --notes ${at}`);
-  expect(await outcomeOf(file('before'))).toMatch(/^5 notes .* 0 of them erased/);
-  expect(await outcomeOf(file('after'))).toMatch(/^5 notes .* 1 of them erased/);
+  expect(await outcomeOf(file('before'))).toMatch(/^5 notes .* 0 of them are erased/);
+  expect(await outcomeOf(file('after'))).toMatch(/^5 notes .* 1 of them are erased/);
   for (const by of older) expect(await outcomeOf(file('after'), by)).toBe('bundle_form');
   const folders = ['before', 'after', 'plain-0', 'backup'];
   expect(folders.map((name) => hasText(file(name), SECRET))).toEqual([true, false, false, true]);
@@ -157,5 +157,5 @@ test('notes are proved, fed, backed up and restored, and an erased one stays era
   ).toMatchObject([{ status: 'debit_account_blocked' }, { ok: true }]);
   expect(await restored.ledgers()).toContainEqual(expect.objectContaining({ currencyCode: 'CNY' }));
   await evenkeel(`audit export ${file('restored')} --notes --servers ${addresses.join()}`);
-  expect(await outcomeOf(file('restored'))).toMatch(/^5 notes .* 1 of them erased/);
+  expect(await outcomeOf(file('restored'))).toMatch(/^5 notes .* 1 of them are erased/);
 });

@@ -299,7 +299,7 @@ test('the far server carries on after the first city is killed under load', asyn
     await evenkeel(
       `audit verify ${bundle} --policy ${policy} --former-policy ${formerPolicy} ${since}`,
     ),
-  ).toMatch(/are still the first of evenkeel\/.*^VERIFIED$/ms);
+  ).toMatch(/are unchanged at the start of evenkeel\/.*^VERIFIED$/ms);
   expect(server.stderr).not.toMatch(/"level":"error"|rebuilt/);
   const trusted = [formerPolicy, policy]
     .flatMap((file) => readFileSync(file, 'utf8').match(/(?<=^log )\S+/gm)!)

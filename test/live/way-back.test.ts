@@ -68,7 +68,7 @@ test('the runbooks for a promotion and the way back work line by line, after arc
   runbook.transcript = '';
   await runbook.takeWayBack();
   expect(runbook.transcript).toContain('waiting for a second person');
-  expect(runbook.transcript).toMatch(/are still the first of evenkeel\/.*^VERIFIED$/ms);
+  expect(runbook.transcript).toMatch(/are unchanged at the start of evenkeel\/.*^VERIFIED$/ms);
   expect(runbook.transcript).toContain('retail-backup-2 has the base of');
   await type(office, [
     'evenkeel access log --verify',

@@ -230,7 +230,9 @@ test(
     rmSync(at('witness-state'), { recursive: true });
     await close(clusterId);
     expect(await hand()).not.toContain('warning');
-    expect(await run(verify)).toContain(`begin with all that it saw of cluster ${clusterId}`);
+    expect(await run(verify)).toContain(
+      `begin with everything that the witness saw of cluster ${clusterId}`,
+    );
     server.signal('SIGTERM');
     await server.ended;
 

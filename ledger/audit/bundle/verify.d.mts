@@ -75,6 +75,14 @@ export interface SignedNote {
 
 export function verifyBundle(files: BundleFiles, options?: VerifyOptions): Promise<Verdict>;
 export function openFolder(root: string): Promise<BundleFiles>;
+export interface VerifierOption {
+  /** The placeholder of the option's argument. An option without one is a switch. */
+  readonly value?: string;
+  readonly isRepeatable?: boolean;
+  readonly help: string;
+}
+/** The verifier's command-line options, by flag. */
+export const OPTIONS: Readonly<Record<string, VerifierOption>>;
 /** Runs the verifier and returns its exit code. Invalid arguments are reported to `refuse`. */
 export function main(
   args: readonly string[],

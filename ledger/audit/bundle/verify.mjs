@@ -1,6 +1,6 @@
 #!/usr/bin/env node
-// Checks an Evenkeel audit bundle offline: node verify.mjs [FOLDER] --policy FILE [OPTIONS]. The
-// constant OPTIONS below lists the options. It needs only Node 18.4 or later, or a browser (see
+// Checks an Evenkeel audit bundle offline: node verify.mjs [FOLDER] --policy FILE [OPTIONS].
+// --help lists the options. The verifier needs only Node 18.4 or later, or a browser (see
 // verifyBundle). The format is specified in docs/reference/audit-format.md.
 //
 // Exit 0: VERIFIED. All claims hold under your policy, a list of keys from outside the bundle.
@@ -883,7 +883,7 @@ function mustBalance(groups) {
     sums.set(u32(group, 0), [pending + held - heldCredits, posted + debits - credits]);
   }
   for (const [ledger, [pending, posted]] of sums) {
-    const difference = { 'debits less credits': posted, pending };
+    const difference = { 'debits minus credits': posted, pending };
     must(pending === 0n && posted === 0n, 'unbalanced', `ledger ${ledger}`, difference);
   }
 }
@@ -1237,7 +1237,7 @@ function unexplained({ byKey }, opening, closing, slots) {
 
 function unmatchedText({ transfer, from, to, pending, posted }) {
   const [debit, credit] = [16, 32].map((at) => shown(big(transfer, at, 4)));
-  return `${idText(idKey(transfer, 0))} from ${debit} in unit ${from} to ${credit} in unit ${to}, sent less arrived ${posted}, pending ${pending}`;
+  return `${idText(idKey(transfer, 0))} from ${debit} in unit ${from} to ${credit} in unit ${to}, sent minus arrived: ${posted}, pending: ${pending}`;
 }
 
 // --- files. `files`: { sizes: Map of path to bytes, read(path, at, length): Promise of a Uint8Array } ---
@@ -1445,7 +1445,7 @@ class LogFolder {
   sealsBefore(leaf) {
     const older = this.older.filter(({ size }) => size <= leaf);
     for (const { epoch } of older.filter(({ seal }) => seal === null)) {
-      const text = `the bundle lacks the seal of epoch ${epoch}, so what it shows of the time until then may differ from what you saw`;
+      const text = `the bundle has no seal of epoch ${epoch}, so its data up to that epoch may differ from what you saw`;
       this.claims.warn(this.folder, 'unbound', text);
     }
     return older.filter(({ seal }) => seal !== null);
@@ -1949,10 +1949,10 @@ class Claims {
  * bundle has no list of open cross-unit transfers to check it against.
  */
 function transitText(rest, { byKey }) {
-  const matched = 'each transfer between units in these records has both its sides';
+  const matched = 'each transfer between units in these records has both its debit and its credit';
   if (rest.length === 0 && byKey.size === 0) return matched;
   const pairs = rest.map(([pair, [pending, posted]]) => `; ${pair}: ${posted}, pending ${pending}`);
-  return `${byKey.size} transfers between units have only one side in these records; sent less arrived, which only a bundle of all books explains${pairs.join('') || '; 0 in total'}`;
+  return `${byKey.size} transfers between units have only their debit or their credit in these records, which only a bundle of all books can explain; money sent minus money arrived${pairs.join('') || '; 0 in total'}`;
 }
 
 /**
@@ -1985,13 +1985,17 @@ async function checkCrossings(claims, logs, unmatched, closing, slots, mustListO
         'unbound',
         `${gap}, so nothing explains ${unmatchedText(first)}, and ${others.length} more`,
       );
-      return [`in total, what was sent has arrived or is among ${open} open crossings`];
+      return [
+        `in total, the money sent between units has arrived or is in the ${open} transfers listed as in transit`,
+      ];
     }
   }
   mustMatch(faults);
   if (isOpeningKnown) await checkAfterOlder(logs, closing, slots);
   warnOfLongTransit(claims, logs, unmatched, closing, slots);
-  return [`each transfer between units has both its sides, or is among ${open} open crossings`];
+  return [
+    `each transfer between units has both its debit and its credit, or is one of ${open} listed as in transit`,
+  ];
 }
 
 function mustMatch([first, ...others]) {
@@ -2058,7 +2062,7 @@ async function readSlots(logs, units) {
       'unit_missing',
       `unit ${u16(slot, 0)} has accounts`,
     );
-  return ['they agree on where accounts live', slots];
+  return ['all units agree on which unit stores each account', slots];
 }
 
 /** Checks all units between the period's seals. Returns their `UnmatchedLegs` if they all pass. */
@@ -2073,7 +2077,10 @@ async function checkUnits(claims, logs, { scope, units, fromEpoch, toEpoch }, { 
       'unit_missing',
       `${units.length} of ${to.length}`,
     );
-    return [`epoch ${toEpoch} names one seal in each of ${to.length} units`, { from, to }];
+    return [
+      `the bundle ends at epoch ${toEpoch}, which has one seal (record of balances) in each of ${to.length} units`,
+      { from, to },
+    ];
   });
   if (cuts === undefined) return;
   const isOfAll = ['all', 'trial-balance', 'ledger'].includes(scope.kind);
@@ -2119,7 +2126,7 @@ async function checkUnits(claims, logs, { scope, units, fromEpoch, toEpoch }, { 
     checkClearing(contents, slots);
     const open = contents.reduce((count, { opened }) => count + opened.length, 0);
     return [
-      `in total, what was sent has arrived or is among ${open} open crossings; only a bundle of all books matches each transfer`,
+      `in total, the money sent between units has arrived or is in the ${open} transfers listed as in transit; only a bundle of all books matches each transfer`,
     ];
   });
   return unmatched;
@@ -2268,7 +2275,11 @@ async function checkIds(claims, logs, unmatched) {
     claims.warn('all units', code, `${idText(key)} ${text}`);
   }
   if (repeated > IDS_NAMED_MAX)
-    claims.warn('all units', 'id_reused', `${repeated - IDS_NAMED_MAX} more are not named`);
+    claims.warn(
+      'all units',
+      'id_reused',
+      `${repeated - IDS_NAMED_MAX} more ids are repeated, and are not listed`,
+    );
   return [`${reused} ids in these records belong to more than one transfer`];
 }
 
@@ -2522,9 +2533,10 @@ async function checkNotes(logs, noteLogs, { scope, units, fromEpoch, toEpoch }) 
   }
   for (const key of owed.notes.keys()) must(false, 'note_withheld', idText(key));
   return [
-    [`${count} notes as they were logged, ${erased} of them erased, none withheld`, ...texts].join(
-      '; ',
-    ),
+    [
+      `${count} notes match the log, ${erased} of them are erased, and none is withheld`,
+      ...texts,
+    ].join('; '),
     contents,
   ];
 }
@@ -2561,10 +2573,10 @@ async function checkBound(logs, areAll) {
   for (const [log, { size, root }] of withHeads(logs, heads)) {
     await log.holds(size, root);
     log.bound = size;
-    sizes.push(`${size} leaves of ${log.folder}`);
+    sizes.push(`${size} of ${log.folder}`);
   }
   const { size } = logs.get('epochs').checkpoint;
-  return [`epoch ${size} binds what the units' logs begin with: ${sizes.join(', ')}`];
+  return [`epoch ${size} covers the first entries of the units' logs: ${sizes.join(', ')}`];
 }
 
 /**
@@ -2587,7 +2599,7 @@ async function linkOlder(logs, epoch) {
   }
   const absent = absentUnits(logs, heads);
   if (absent.length === 0 || epoch === epochs.checkpoint.size) return;
-  const text = `the bundle lacks ${absent.join(', ')}, whose past its checkpoint may have changed: keep that of epoch ${epoch} too`;
+  const text = `the bundle has no proof for ${absent.join(', ')}, whose older records may have been changed; keep your checkpoint of epoch ${epoch} too`;
   epochs.claims.warn('older checkpoint', 'unbound', text);
 }
 
@@ -2606,11 +2618,13 @@ async function checkSince(logs, bytes, former) {
   }
   must(log !== undefined, 'log_foreign', origin);
   await log.holds(size, root);
-  const advice = `that of ${log.folder} binds no other unit and no later statement: give epochs/checkpoint`;
+  const advice = `a checkpoint of ${log.folder} covers no other unit and no later statement; give the file epochs/checkpoint instead`;
   if (log.folder === 'epochs') await linkOlder(logs, size);
   else log.claims.warn('older checkpoint', 'unbound', advice);
-  const whose = log.checkpoint.origin === origin ? 'it' : log.checkpoint.origin;
-  return [`the ${size} leaves of ${origin} are still the first of ${whose}`];
+  const whose = log.checkpoint.origin === origin ? 'this log' : log.checkpoint.origin;
+  return [
+    `the ${size} entries of ${origin} that the checkpoint covers are unchanged at the start of ${whose}`,
+  ];
 }
 
 // --- witnesses that the bank does not run ---
@@ -2692,7 +2706,7 @@ function mustExtend(seen, { size, root }, file = 'the file') {
   must(
     proof !== undefined,
     'unwitnessed',
-    `${file} has no proof from ${size} leaves of ${seen.origin}`,
+    `${file} has no proof from ${size} entries of ${seen.origin}`,
   );
   verifyConsistency(size, seen.size, root, seen.root, parseHashes(proof));
 }
@@ -2759,7 +2773,7 @@ function checkFormers(claims, { newest, closed }, witnessedHeads, keys, options)
         former,
         'former_open',
         retired,
-        `${name} has not closed the logs of cluster ${former} in favour of these, so others may have seen another past`,
+        `${name} has not closed the logs of cluster ${former} in favour of this cluster's logs, so other auditors may have seen a different history`,
       );
     else if (witnessedHeads.every((seen, log) => isExtension(seen, ends[log])))
       continued.push(former);
@@ -2768,7 +2782,7 @@ function checkFormers(claims, { newest, closed }, witnessedHeads, keys, options)
         former,
         'past_unproved',
         acceptLost,
-        `the logs are not shown to begin with all that ${name} saw of cluster ${former}, which was closed after epoch ${ends[0].size}`,
+        `there is no proof that the logs begin with everything that ${name} saw of cluster ${former}, which was closed after epoch ${ends[0].size}`,
       );
   }
   return continued;
@@ -2799,7 +2813,11 @@ async function checkWitnesses(claims, logs, options) {
     );
     const own = heads.map((head, log) => {
       const seen = file.newest.get(originOf(cluster, log));
-      must(seen !== undefined, 'unwitnessed', `${name} lacks ${originOf(cluster, log)}`);
+      must(
+        seen !== undefined,
+        'unwitnessed',
+        `${name} has no cosignature for ${originOf(cluster, log)}`,
+      );
       must(seen.size < CLOSED_SIZE, 'log_closed', seen.origin);
       mustExtend(seen, head, name);
       return seen;
@@ -2814,7 +2832,9 @@ async function checkWitnesses(claims, logs, options) {
     }
     const continued = checkFormers(claims, file, own, keys, { ...options, listedClusters });
     for (const former of continued)
-      texts.push(`they begin with all that it saw of cluster ${former}, which is closed`);
+      texts.push(
+        `the logs begin with everything that the witness saw of cluster ${former}, which is closed`,
+      );
     for (const { origin, size, times } of [...file.earlier, ...own]) {
       const log =
         [cluster, ...continued].includes(clusterOf(origin)) && logs.get(origin.split('/')[2]);
@@ -2895,8 +2915,8 @@ function checkExpected(
   // A statement proves a balance too.
   const isKind = kind === scope.kind || (kind === 'balance' && scope.kind === 'account');
   const isIt = isKind && (subject && `${BigInt(subject)}`) === own;
-  must(isIt, 'scope_other', `it is ${scope.kind}${own && `:${own}`}, not ${expect}`);
-  if (!hasRecords(scope) || kind === 'balance') return [`it is ${expect}`];
+  must(isIt, 'scope_other', `its scope is ${scope.kind}${own && `:${own}`}, not ${expect}`);
+  if (!hasRecords(scope) || kind === 'balance') return [`the scope is ${expect}`];
   const sizes = ownSince
     .map((bytes) => parseCheckpoint(utf8.encode(keptText(bytes))))
     .flatMap(({ origin, size }) => (origin.endsWith('/epochs') ? size : []));
@@ -2905,7 +2925,8 @@ function checkExpected(
   const gap = `the records of epochs ${fromEpochMax + 1} to ${fromEpoch} are missing`;
   const hasGap = fromEpoch > fromEpochMax;
   must(!hasGap || trustOpening, 'period_short', gap);
-  if (hasGap) claims.warn('bundle', 'opening_trusted', `${gap}, and could hold another past`);
+  if (hasGap)
+    claims.warn('bundle', 'opening_trusted', `${gap}, and could show a different history`);
   const { size } = epochs.checkpoint;
   must(
     kind !== 'all' || toEpoch === size,
@@ -2913,7 +2934,7 @@ function checkExpected(
     `the records of epochs ${toEpoch + 1} to ${size} are missing`,
   );
   return [
-    `it is ${expect}, from epoch ${fromEpoch + 1} to ${toEpoch}${oldestKeptEpoch === undefined || hasGap ? '' : `, and leaves no gap after epoch ${oldestKeptEpoch}`}`,
+    `the scope is ${expect}, from epoch ${fromEpoch + 1} to ${toEpoch}${oldestKeptEpoch === undefined || hasGap ? '' : `, with no gap after epoch ${oldestKeptEpoch}`}`,
   ];
 }
 
@@ -3068,13 +3089,13 @@ class Period {
       if (cutOff === undefined && warnsIfCloseMissing)
         warnOnce(
           'day_in_utc',
-          `these records lack the close of ${dayText(day)}, so that day ends at midnight in UTC`,
+          `these records do not include the close of ${dayText(day)}, so that day is taken to end at midnight UTC`,
         );
       // Time zones reach from 14 hours ahead of UTC to 12 hours behind it.
       if (cutOff < midnight - 14n * HOUR_NS || cutOff > midnight + 12n * HOUR_NS)
         warnOnce(
           'cut_off_unusual',
-          `${dayText(day)} is cut off at ${timeText(cutOff).slice(0, 16)}Z, which is its midnight in no time zone`,
+          `${dayText(day)} is cut off at ${timeText(cutOff).slice(0, 16)}Z, which is not the end of that day in any time zone`,
         );
       return cutOff ?? midnight;
     };
@@ -3092,7 +3113,7 @@ class Period {
     if (isClosed && (this.days.lastWorkedDay.get(ledger) ?? 0) < to.day)
       warnOnce(
         'interest_unbooked',
-        `these records lack the day's work of ${dayText(to.day)}, so its interest is missing from the papers`,
+        `these records do not include the end-of-day processing of ${dayText(to.day)}, so that day's interest is missing from the papers`,
       );
     const where = `ledger ${ledger} in ${folder}, ${periodText(range)}`;
     must(after <= until, 'period_short', where);
@@ -3339,7 +3360,7 @@ class WorkingPapers {
     yield { item: 'unverified', text: textCell(UNVERIFIED) };
     yield {
       item: 'signs',
-      text: textCell('A balance is debits less credits, so that of a deposit is negative.'),
+      text: textCell('A balance is debits minus credits, so a deposit has a negative balance.'),
     };
     for (const { subject, code, text } of this.claims.warnings)
       yield { item: textCell(`WARN ${subject} [${code}]`), text: textCell(text) };
@@ -3575,7 +3596,7 @@ export async function verifyBundle(bundle, options = {}) {
   };
   const isWhole = await claims.check('bundle', 'files', async () => {
     await checkFiles(files, parseNote(await readText(files, 'MANIFEST')));
-    return [`${files.sizes.size} files, as they were signed`];
+    return [`${files.sizes.size} files match the signed manifest`];
   });
   if (!isWhole && !explain) return end();
   used.clear();
@@ -3583,7 +3604,7 @@ export async function verifyBundle(bundle, options = {}) {
     const info = parseInfo(await readText(files, 'bundle.json'));
     const keys = parsePolicy(policy ?? (await readText(files, 'policy')));
     await checkManifest(info, files, keys);
-    return [`evenkeel/${info.cluster}/bundle`, { info, keys }];
+    return [`the manifest is signed as evenkeel/${info.cluster}/bundle`, { info, keys }];
   });
   if (known === undefined) return end();
 
@@ -3596,8 +3617,8 @@ export async function verifyBundle(bundle, options = {}) {
         'log_foreign',
         checkpoint.origin,
       );
-      const cosigners = (await verifyCheckpoint(checkpoint, keys)).join(', ') || 'nobody else';
-      const text = `${checkpoint.size} leaves, signed by the log and ${cosigners}`;
+      const cosigners = (await verifyCheckpoint(checkpoint, keys)).join(', ') || 'nobody';
+      const text = `${checkpoint.size} log entries, signed with the log's key and cosigned by ${cosigners}`;
       return [text, new LogFolder(files, folder, checkpoint, claims)];
     });
   const logs = new Map();
@@ -3672,7 +3693,7 @@ export async function verifyBundle(bundle, options = {}) {
       const rest =
         'README.txt, policy, verify.mjs and the names, decimal places and date in bundle.json';
       return [
-        `all else was proved, but for ${isBound ? '' : 'what the warnings call unbound, '}${rest}`,
+        `everything in the bundle is proved, except ${isBound ? '' : "the data in the 'unbound' warnings, "}${rest}`,
       ];
     });
   if (papers === undefined || end().verdict !== 'VERIFIED') return end();
@@ -3757,14 +3778,14 @@ export async function verifyDropped(bundle, lost, options) {
         `the former cluster's bundle ends at epoch ${b.toEpoch}, but its checkpoint has ${size} epochs`,
       );
       return [
-        `all books after epoch ${a.fromEpoch}, the former ones up to epoch ${b.toEpoch}`,
+        `all books after epoch ${a.fromEpoch}, and the former cluster's books up to epoch ${b.toEpoch}`,
         b.units,
       ];
     }));
   for (const { unit } of units || []) {
     const found = await claims.check(`unit-${unit}`, 'dropped', async () => {
       const { text, details, transfers } = await droppedOf(bundle, lost, `unit-${unit}`, explain);
-      const warning = `${transfers} transfers that you may have seen no longer hold; --explain lists them`;
+      const warning = `${transfers} transfers that you may have seen were dropped; --explain lists them`;
       if (transfers > 0) claims.warn(`unit-${unit}`, 'dropped', warning);
       return [text, details];
     });
@@ -3931,7 +3952,6 @@ function matching(form, what) {
   };
 }
 
-const asGiven = (text) => text;
 const clusterId = matching(/^[0-9a-f]+$/, "a cluster's id");
 const scopeName = matching(
   /^(all|trial-balance|consistency|(ledger|account|balance|transfer):(\d+|0x[0-9a-f]+))$/,
@@ -3939,31 +3959,112 @@ const scopeName = matching(
 );
 
 /**
- * The command's options. One with a value has its placeholder, and the function that parses it. A
- * FILE must lie outside the bundle.
+ * The command's options, which `evenkeel audit verify` takes too. `value` is the placeholder of an
+ * option's argument, and `parse` validates and converts that argument.
  */
-const OPTIONS = {
-  '--policy': ['FILE', readPolicy],
-  '--since': ['FILE', asGiven],
-  '--other-since': ['FILE', asGiven],
-  '--strict': [],
-  '--expect': ['SCOPE', scopeName],
-  '--trust-opening': [],
-  '--asked': ['TIME', parseMoment],
-  '--from': ['DAY', parseMoment],
-  '--to': ['DAY', parseMoment],
-  '--witnesses': ['FILE', (file) => readPolicy(file, parseWitnesses)],
-  '--witnessed': ['FILE', readFile],
-  '--csv': ['FOLDER', asGiven],
-  '--labels': ['FILE', async (file) => parseLabels(await readFile(file))],
-  '--control-records': [],
-  '--former-policy': ['FILE', readPolicy],
-  '--dropped': ['FOLDER', asGiven],
-  '--accept-lost': ['CLUSTER', clusterId],
-  '--retired': ['CLUSTER', clusterId],
-  '--explain': [],
-  '--json': [],
+export const OPTIONS = {
+  '--policy': {
+    value: 'file',
+    parse: readPolicy,
+    help: "the keys to trust, as 'audit policy' printed them; must be outside the bundle",
+  },
+  '--since': {
+    value: 'checkpoint',
+    isRepeatable: true,
+    help: 'an older checkpoint that the books must extend',
+  },
+  '--other-since': {
+    value: 'checkpoint',
+    isRepeatable: true,
+    help: "another auditor's checkpoint that the books must extend; unlike --since, it does not count as a point up to which you have audited",
+  },
+  '--strict': { help: 'fail instead of warning if the checkpoint does not cover all the data' },
+  '--expect': {
+    value: 'scope',
+    parse: scopeName,
+    help: "the scope that the bundle must have, such as 'all' or 'ledger:978'; the bundle must also leave no gap after --since",
+  },
+  '--trust-opening': {
+    help: 'with --expect: accept a gap before the bundle, as when older records are archived, and take the opening balances on trust',
+  },
+  '--asked': {
+    value: 'time',
+    parse: parseMoment,
+    help: 'when you requested the bundle; a bundle from before that time fails',
+  },
+  '--from': {
+    value: 'day',
+    parse: parseMoment,
+    help: 'the first business day, or the time, that the records must cover',
+  },
+  '--to': {
+    value: 'day',
+    parse: parseMoment,
+    help: 'the last business day, or the time, at which balances are wanted',
+  },
+  '--csv': { value: 'folder', help: 'write working papers (--from to --to) into this new folder' },
+  '--labels': {
+    value: 'file',
+    parse: async (file) => parseLabels(await readFile(file)),
+    help: "with --csv: the names of accounts, as 'audit labels' printed them",
+  },
+  '--control-records': {
+    help: "with --csv: also list control records, the transfers of amount 0 that store the bank's data",
+  },
+  '--witnesses': {
+    value: 'file',
+    parse: (file) => readPolicy(file, parseWitnesses),
+    help: 'your own list of witnesses, with the quorum that must have cosigned',
+  },
+  '--witnessed': {
+    value: 'file',
+    parse: readFile,
+    isRepeatable: true,
+    help: "the cosignatures that 'audit witness --bundle' wrote for this bundle",
+  },
+  '--former-policy': {
+    value: 'file',
+    parse: readPolicy,
+    help: 'after a restore or promotion: the keys to trust for checkpoints of the former cluster',
+  },
+  '--dropped': {
+    value: 'folder',
+    help: "after a promotion: the bundle of 'salvage --bundle', to show what was lost",
+  },
+  '--accept-lost': {
+    value: 'cluster',
+    parse: clusterId,
+    isRepeatable: true,
+    help: 'after a restore or promotion: accept that witnesses saw records of this former cluster that the new cluster does not have',
+  },
+  '--retired': {
+    value: 'cluster',
+    parse: clusterId,
+    isRepeatable: true,
+    help: "accept that this former cluster's logs are not closed, because the witnesses' operators have removed them",
+  },
+  '--explain': { help: 'show details of what failed' },
+  '--json': { help: 'print JSON' },
 };
+
+/** The placeholders of arguments that name the auditor's own files, which must lie outside the bundle. */
+const OWN_FILES = ['file', 'checkpoint'];
+
+/** Returns the lines that --help prints. */
+function helpLines() {
+  const options = Object.entries(OPTIONS).flatMap(([flag, { value = '', isRepeatable, help }]) => [
+    `  ${flag} ${value.toUpperCase()}`.trimEnd(),
+    `      ${help}${isRepeatable ? '; repeatable' : ''}`,
+  ]);
+  return [
+    'Usage: node verify.mjs [FOLDER] --policy FILE [OPTIONS]',
+    '',
+    'Verifies the Evenkeel audit bundle in FOLDER (by default the current folder), offline.',
+    'Exit codes: 0 VERIFIED, 1 FAILED, 2 invalid arguments, 3 SELF-CONSISTENT (no policy given).',
+    '',
+    ...options,
+  ];
+}
 
 /** Returns the options by their names in camel case, and the paths of the files that they name. */
 async function readOptions(args) {
@@ -3979,19 +4080,14 @@ async function readOptions(args) {
       options.folder = flag;
       continue;
     }
-    if (!Object.hasOwn(OPTIONS, flag)) {
-      const all = Object.entries(OPTIONS).map(([name, [what = '']]) =>
-        [name, what].join(' ').trim(),
-      );
-      throw new Error(`${flag} is not an option; see README.txt. Options: ${all.join(', ')}`);
-    }
-    const [what, parse] = OPTIONS[flag];
-    if (what !== undefined && args[++i] === undefined)
-      throw new Error(`${flag} needs a ${what.toLowerCase()}`);
-    if (what === 'FILE') files.push(args[i]);
+    if (!Object.hasOwn(OPTIONS, flag))
+      throw new Error(`${flag} is not an option; --help lists the options`);
+    const { value: what, parse = (text) => text, isRepeatable } = OPTIONS[flag];
+    if (what !== undefined && args[++i] === undefined) throw new Error(`${flag} needs a ${what}`);
+    if (OWN_FILES.includes(what)) files.push(args[i]);
     const value = what === undefined ? true : await parse(args[i]);
     const name = flag.slice(2).replace(/-(.)/, (_, letter) => letter.toUpperCase());
-    options[name] = Array.isArray(options[name]) ? [...options[name], value] : value;
+    options[name] = isRepeatable ? [...options[name], value] : value;
   }
   return { options, files };
 }
@@ -4042,6 +4138,11 @@ export async function main(
 ) {
   // A hostile bundle must not be able to print terminal control sequences or lines of its own.
   const print = (line) => printLine(line.replace(/[\p{C}\p{Zl}\p{Zp}]/gu, '?'));
+  if (args.includes('--help') || args.includes('-h')) {
+    for (const line of helpLines()) print(line);
+    // A script must not take the help for a bundle that has passed.
+    return args.length === 1 ? 0 : 2;
+  }
   let options;
   try {
     options = await parseArguments(args);

@@ -227,6 +227,14 @@ describe('the program', () => {
     expect([code, String(text).split('\n').length]).toEqual([1, 2]);
   });
 
+  it('prints its help, which does not pass for the verdict on a bundle', async () => {
+    expect(await runs('--help')).toEqual([
+      0,
+      expect.stringMatching(/--since CHECKPOINT\n +an older/),
+    ]);
+    expect(await runs(folder, '-h')).toEqual([2, expect.stringContaining('Usage: ')]);
+  });
+
   it.each([
     [[join(folder, 'nowhere')], 'nowhere'],
     [[folder, '--policy'], 'needs a file'],

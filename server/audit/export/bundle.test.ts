@@ -78,7 +78,7 @@ describe('a bundle', () => {
 
   it.each([
     [1, /ledger 1, unit 1 to 2: 0, pending 4$/],
-    [2, /^each transfer between units in these records has both its sides$/],
+    [2, /^each transfer between units in these records has both its debit and its credit$/],
   ])('of ledger %i reports what is in transit between units', async (ledger, text) => {
     const files = filesOf(logs, { scope: { kind: 'ledger', ledger } });
     const { claims } = await verifyBundle(inMemory(files), { policy });

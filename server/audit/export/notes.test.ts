@@ -25,7 +25,7 @@ async function claimOf(files: Files): Promise<string> {
 
 describe('a bundle with notes', () => {
   it.each<[string, BundleScope, string]>([
-    ['all books', { kind: 'all' }, '3 notes as they were logged, 1 of them erased'],
+    ['all books', { kind: 'all' }, '3 notes match the log, 1 of them are erased'],
     ['a ledger without any', { kind: 'ledger', ledger: 2 }, '0 notes'],
     ['an account with posts of older holds', { kind: 'account', account: 2n }, '2 notes'],
     ['an account whose note lies in another unit', { kind: 'account', account: 9n }, '1 notes'],
