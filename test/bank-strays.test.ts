@@ -213,7 +213,7 @@ describe('a writer in a ledger that is not reserved', () => {
     await bank.close(1);
     expect(await checkDay(bank.institution, FIRST + 1)).toMatchObject({ isInterestBooked: false });
     const named = [
-      `transfer ${formatId(record.id)} with code 9007 is no control record of the bank`,
+      `transfer ${formatId(record.id)} with code 9007 is not one of the bank's control records`,
     ];
     expect((await bank.work()).map(({ strays }) => strays)).toEqual([
       { count: 1, named },

@@ -40,6 +40,6 @@ export function isOfOneCustomer(error: unknown): error is Error {
 export function asLender<Result>(why: string, booking: Promise<Result>): Promise<Result> {
   return booking.catch((error: unknown) => {
     if (!(error instanceof ClientError) || error.code !== 'permission_denied') throw error;
-    throw new BankError('refused', `${why}; give the runner the role lender`);
+    throw new BankError('refused', `${why}; grant the role lender to the end-of-day job`);
   });
 }

@@ -101,7 +101,7 @@ export async function* overdraftsAmong(
           hasReservedReduction: limitAccount.creditsPending > 0n,
           hasSuspense,
         };
-      strays.addAccount(account.id, 'is no overdraft of the bank');
+      strays.addAccount(account.id, "is not one of the bank's overdrafts");
       return [];
     });
     if (found.length > 0) yield found;
@@ -148,7 +148,10 @@ export async function workOverdrafts(
     interest.addLoan(contract, history.accruingOn(day, present.terms, contract.product));
     try {
       if (one.hasReservedReduction)
-        await asLender('the reduction of the limit is reserved', bookReservedReduction(overdraft));
+        await asLender(
+          'a pending reduction of the overdraft limit must be booked',
+          bookReservedReduction(overdraft),
+        );
       const charges = isDue ? await bookCharges(overdraft, sofar!, history, day, present) : [];
       outcomes.charges += charges.filter(({ isNew }) => isNew).length;
       const due = charges.reduce(
@@ -203,11 +206,14 @@ async function collectInterest(
   const { client } = overdraft.institution;
   const what = "the overdraft's interest";
   if (current.flags & AccountFlag.debitsBlocked)
-    throw new BankError('account_blocked', `${what} is due, and is taken when the block is lifted`);
+    throw new BankError(
+      'account_blocked',
+      `${what} is due, and will be collected when the account's block is lifted`,
+    );
   let result = await client.transfer(interestCollectionOf(overdraft, amount));
   if (result.status === 'exceeds_credits')
     result = await asLender(
-      `${what} goes past the limit`,
+      `${what} exceeds the overdraft limit`,
       client.transfer(interestCollectionOf(overdraft, amount, TransferFlag.overdrawing)),
     );
   if (!result.ok) throw refused(what, [result]);
@@ -215,9 +221,11 @@ async function collectInterest(
 
 function unrecorded(day: Day, isClosed: boolean): Error {
   const why = isClosed
-    ? 'another program has closed its account for interest'
-    : `${formatDay(day)} was archived before its work`;
-  return new Error(`${why}, so the use of the day before counts`);
+    ? "another program has closed the overdraft's interest account"
+    : `${formatDay(day)} was archived before its end-of-day processing`;
+  return new Error(
+    `${why}, so interest is calculated on the amount that was overdrawn the day before`,
+  );
 }
 
 /**

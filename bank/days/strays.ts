@@ -121,7 +121,9 @@ export class StrayFilter {
     const from = isAll ? 0n : (await controlRecords.closed(day - 1)).enteredTimestamp;
     const to = day === undefined ? 0n : (await controlRecords.closed(day)).enteredTimestamp;
     for (const { id, code } of await controlRecords.strays({ from, to }))
-      this.#add(`transfer ${formatId(id)} with code ${code} is no control record of the bank`);
+      this.#add(
+        `transfer ${formatId(id)} with code ${code} is not one of the bank's control records`,
+      );
   }
 
   addAccount(id: bigint, why: string): void {
@@ -140,7 +142,8 @@ export class StrayFilter {
     const found: WithAccount<Item>[] = [];
     for (const account of accounts) {
       const item = itemOf(account);
-      if (item === 'stray') this.addAccount(account.id, 'is no loan or deposit of the bank');
+      if (item === 'stray')
+        this.addAccount(account.id, "is not one of the bank's loans or deposits");
       if (item === null || item === 'stray') continue;
       // The bank creates this account in one chain with its siblings, so they need no lookup.
       if ((account.flags & AccountFlag.linked) !== 0 || (await this.#isWhole(item)))
@@ -164,7 +167,10 @@ export class StrayFilter {
     const [code] = wanted.values();
     if (code === undefined) return true;
     await this.#assertShown(code);
-    this.addAccount(item.account('principal'), `lacks the account with code ${code} beside it`);
+    this.addAccount(
+      item.account('principal'),
+      `looks like a loan or deposit, but its account with code ${code} is missing`,
+    );
     return false;
   }
 

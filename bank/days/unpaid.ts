@@ -31,7 +31,7 @@ export async function unpaidAmong(
     if (deposit.contract.renew !== undefined) {
       // An account freeze prevented lifting the hold that locks the deposit, and so delayed the
       // interest payout at renewal.
-      const text = 'the interest of the term is paid out when the block is lifted';
+      const text = "the term's interest will be paid out when the deposit's block is lifted";
       const isHeldUp = own.flags & closed && own.flags & BLOCKED && !deposit.rules.payOut;
       return isHeldUp ? [[deposit, new BankError('account_blocked', text)]] : [];
     }
@@ -39,7 +39,7 @@ export async function unpaidAmong(
     const payable = availableOf({ ...own, flags: 0 });
     if (payable === 0n || !(own.flags & debitsBlocked || current & (closed | creditsBlocked)))
       return [];
-    const text = `${institution.amountText(payable)} have matured, and are paid out when`;
+    const text = `${institution.amountText(payable)} have matured, and will be paid out when`;
     const error =
       current & closed
         ? new BankError('account_closed', `${text} the current account is opened again`)

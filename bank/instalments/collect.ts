@@ -188,7 +188,7 @@ function collectAlone(loan: Loan, plan: PlanFn): Promise<CollectResult> {
     await createMemoAccounts(loan, settled.transfers, state.accounts);
     const transfers = [settled.record, ...settled.transfers];
     const results = await asLender(
-      `${WHAT} goes past the overdraft limit`,
+      `${WHAT} exceeds the overdraft limit`,
       sendRecord(loan, state.history.version, transfers, 0),
     );
     const reason = reasonOf(results);

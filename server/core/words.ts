@@ -15,7 +15,7 @@ export function joinWords(parts: readonly Uint32Array[]): Uint8Array {
  */
 export function asWords(bytes: Uint8Array): Uint32Array {
   if (bytes.byteLength % 4 !== 0)
-    throw new RangeError(`${bytes.byteLength} bytes are no whole words`);
+    throw new RangeError(`${bytes.byteLength} bytes are not a whole number of words`);
   if (bytes.byteOffset % 4 === 0) {
     return new Uint32Array(bytes.buffer, bytes.byteOffset, bytes.byteLength / 4);
   }

@@ -77,7 +77,7 @@ function readStandingBlocks(file: CheckedFile, rows: RowReader): Uint32Array[] {
   return timestamps.map((timestamp) => {
     const row = rows.transferAt(timestamp);
     if (isBlocking(row) && row[TransferRowWord.pendingState] === PendingState.pending) return row;
-    throw file.corrupt('blocking_row', `an entry leads to row ${timestamp}, which is no block`);
+    throw file.corrupt('blocking_row', `an entry leads to row ${timestamp}, which is not a block`);
   });
 }
 

@@ -66,6 +66,6 @@ test('books and their snapshot load the account blocks in force, and verify find
 
   const hold = 'SELECT max(timestamp) FROM pending_row';
   expect(differsAfter(`INSERT INTO blocking_row ${hold}`)).toBe('blocking_row');
-  expect(standing).toThrow('which is no block');
+  expect(standing).toThrow('which is not a block');
   expect(differsAfter('DELETE FROM blocking_row')).toBe('blocking_row');
 });

@@ -35,7 +35,7 @@ it.each([
   [line({ availability: '1' }), /availability is not a number/],
   [line({}).replace(/}$/, ',"verdict":"pass"}'), /a key twice/],
   [line({}).replace('"pass":false', '"pass":false,"pass":true'), /a key twice/],
-  [line({ checks: 3 }), /checks are no list/],
+  [line({ checks: 3 }), /checks are not a list/],
 ])('refuses %j', (text, why) => {
   expect(() => drillReportsOf(text)).toThrow(why);
 });

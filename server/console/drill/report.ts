@@ -162,7 +162,7 @@ function fields(value: unknown, what: string): Record<string, unknown> {
 
 function list(value: unknown, what: string, lengthMax: number): unknown[] {
   if (Array.isArray(value) && value.length <= lengthMax) return value;
-  throw new Error(`its ${what} are no list of up to ${lengthMax}`);
+  throw new Error(`its ${what} are not a list of up to ${lengthMax}`);
 }
 
 function text(of: Record<string, unknown>, name: string): string {

@@ -136,7 +136,7 @@ export class ArbiterRecords {
       const record = decodeDecision(text);
       const isOwn = record?.cluster === this.#cluster && record.generation === this.#generation;
       if (isOwn && record.number === number) done(null, record);
-      else done(new Error(`${name} is no record of this cluster`), null);
+      else done(new Error(`${name} is not a record of this cluster`), null);
     });
   }
 

@@ -60,7 +60,9 @@ export class SnapshotTotals {
   add({ table, rows }: BooksChunk): void {
     const rowWords = SNAPSHOT_ROW_WORDS[table];
     if (rowWords === undefined || rows.length % rowWords !== 0) {
-      throw snapshotDiffers(`${rows.length} words of table ${table} are no rows`);
+      throw snapshotDiffers(
+        `${rows.length} words of table ${table} are not a whole number of rows`,
+      );
     }
     const count = rows.length / rowWords;
     switch (table) {

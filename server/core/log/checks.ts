@@ -14,7 +14,8 @@ type MakeError = (what: string) => Error;
 export function checkEntry(unit: UnitLog, term: number, index: number, error: MakeError): void {
   const fail = (what: string) => error(`unit ${unit.id}: entry ${index} of term ${term} ${what}`);
   const { commit } = unit.hardState();
-  if (!Number.isSafeInteger(term) || !Number.isSafeInteger(index)) throw fail('is no entry');
+  if (!Number.isSafeInteger(term) || !Number.isSafeInteger(index))
+    throw fail('is not a valid entry');
   if (index > unit.lastIndex() + 1) throw fail(`leaves a gap after ${unit.lastIndex()}`);
   if (index <= commit) throw fail(`would drop entries that are committed up to ${commit}`);
   const before = unit.term(index - 1);
@@ -67,7 +68,8 @@ export function checkReset(unit: UnitLog, meta: SnapshotMeta, error: MakeError):
   const { index, term } = meta;
   const fail = (what: string) =>
     error(`unit ${unit.id}: reset to ${index} of term ${term} ${what}`);
-  if (!Number.isSafeInteger(term) || !Number.isSafeInteger(index)) throw fail('is no mark');
+  if (!Number.isSafeInteger(term) || !Number.isSafeInteger(index))
+    throw fail('is not a valid mark');
   const { commit } = unit.hardState();
   if (index < commit) throw fail(`would drop entries that are committed up to ${commit}`);
 }

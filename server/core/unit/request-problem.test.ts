@@ -44,7 +44,9 @@ describe('requestProblem', () => {
     expect(proposed(transfers, short)).toContain('malformed');
     expect(proposed(unknown)).toContain('malformed');
     expect(proposed(transfers.subarray(0, 10))).toContain('past the end');
-    expect(problem(RequestKind.propose, new Uint8Array(7))).toContain('no whole words');
+    expect(problem(RequestKind.propose, new Uint8Array(7))).toContain(
+      'not a whole number of words',
+    );
   });
 
   it("takes none that only the unit's own leader may propose", () => {
@@ -69,7 +71,7 @@ describe('requestProblem', () => {
       );
       expect(problem(kind, new Uint8Array(filter.byteLength))).toContain('limit is 0');
       expect(problem(kind, new Uint8Array(filter.byteLength).fill(255))).toContain('out of bounds');
-      expect(problem(kind, new Uint8Array(7))).toContain('no whole words');
+      expect(problem(kind, new Uint8Array(7))).toContain('not a whole number of words');
     }
     expect(problem(RequestKind.accountBalance, new Uint8Array(32))).toBeNull();
     expect(problem(RequestKind.accountBalance, new Uint8Array(28))).not.toBeNull();

@@ -28,7 +28,7 @@ export function requestProblem(unit: number, { kind, body }: RequestMessage): st
     case RequestKind.bundle:
       return bytes % WORD_BYTES === 0
         ? proposalProblem(unit, asWords(body), kind === RequestKind.bundle)
-        : 'no whole words';
+        : 'not a whole number of words';
     case RequestKind.lookupAccounts:
     case RequestKind.lookupTransfers:
     case RequestKind.locateTransfers:
@@ -36,17 +36,21 @@ export function requestProblem(unit: number, { kind, body }: RequestMessage): st
     case RequestKind.accountTransfers:
     case RequestKind.queryTransfers:
     case RequestKind.queryAccounts:
-      return bytes % WORD_BYTES === 0 ? filterProblem(asWords(body)) : 'no whole words';
+      return bytes % WORD_BYTES === 0
+        ? filterProblem(asWords(body))
+        : 'not a whole number of words';
     case RequestKind.accountBalance:
       return bytes === BALANCE_QUERY_WORDS * WORD_BYTES ? null : 'no balance query';
     case RequestKind.cancel:
       return bytes % WORD_BYTES === 0 ? null : 'no list of refs';
     case RequestKind.openCrossings:
-      return bytes % WORD_BYTES === 0 ? crossingsQueryProblem(asWords(body)) : 'no whole words';
+      return bytes % WORD_BYTES === 0
+        ? crossingsQueryProblem(asWords(body))
+        : 'not a whole number of words';
     case RequestKind.seal:
       return bytes === SEAL_QUERY_WORDS * WORD_BYTES ? null : 'no query of a seal';
     case RequestKind.consistent:
-      return bytes % WORD_BYTES === 0 ? stepProblem(asWords(body)) : 'no whole words';
+      return bytes % WORD_BYTES === 0 ? stepProblem(asWords(body)) : 'not a whole number of words';
     case RequestKind.members:
       return bytes === 0 ? null : 'members are asked for with nothing';
     case RequestKind.notes:
