@@ -39,7 +39,7 @@ export function register(access: Command): void {
   const log = access.command('log');
   withTimes(asList(withServers(log)))
     .option('--who <names...>', 'only calls by these callers, such as cert:cards')
-    .option('--transfer <id>', 'only calls that sent this transfer')
+    .option('--transfer <id>', 'only calls that sent this transfer, or erased its note')
     .option('--account <id>', 'only calls that read this account, or gave an order for it')
     .option('--customer <number>', "like --account, for a bank's customer and all their accounts")
     .option('--backup <place>', "also read the logs that 'backup --access-log' has archived there")

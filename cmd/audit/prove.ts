@@ -41,9 +41,7 @@ export function register(audit: Command): void {
     (account: string, folder: string, flags: PeriodFlags & NameFlags) =>
       makeBundle(folder, flags, flagPeriod(flags), accountScope('account', account, flags)),
   );
-  withAt(prove.command('trial-balance <folder>')).action((folder: string, flags: AtFlags) =>
-    write(folder, flags, { kind: 'trial-balance' }),
-  );
+  withAt(prove.command('trial-balance <folder>')).action(proveTrialBalance);
   withExport(prove.command('consistency <folder>')).action((folder: string, flags: ExportFlags) => {
     if (flags.since.length === 0)
       throw new MisuseError('--since is missing: give the file of an older checkpoint');
@@ -61,6 +59,14 @@ function write(folder: string, flags: AtFlags, scope: BundleScope): Promise<void
 
 function periodAt({ at }: AtFlags): ReturnType<typeof flagPeriod> {
   return { from: null, to: at === undefined ? null : parsePoint('--at', at, 'end') };
+}
+
+async function proveTrialBalance(folder: string, flags: AtFlags): Promise<void> {
+  await write(folder, flags, { kind: 'trial-balance' });
+  if ('timeNs' in (periodAt(flags).to ?? {}))
+    console.error(
+      "warning: these are the totals at the first seal after --at (a day ends in UTC), so they may include later bookings; for a business day's totals, use the working papers of 'audit export'",
+    );
 }
 
 /**

@@ -93,7 +93,7 @@ export function register(program: Command): void {
   )
     .option(
       '--port <n>',
-      'the first gRPC port; the other ports are up to 32 above it. 0 takes any free ports',
+      'the first gRPC port; the other ports are up to 32 above it, but HTTP and the console may take any free port. 0 takes free ports for all',
       `${DEFAULT_PORT}`,
     )
     .option(

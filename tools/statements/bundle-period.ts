@@ -42,8 +42,11 @@ export async function institutionOf(
   scope: BundleScope,
 ): Promise<Institution | null> {
   let number = 'ledger' in scope ? scope.ledger : undefined;
-  if ('account' in scope && (await readableIn(client, undefined)) !== 'none')
+  if ('account' in scope && (await readableIn(client, undefined)) !== 'none') {
     number = (await client.lookupAccounts([scope.account]))[0]?.ledger;
+    // The export will report that the account does not exist.
+    if (number === undefined && (await readableIn(client, 0)) === 'all') return null;
+  }
   if (number === undefined || (await readableIn(client, number)) !== 'all') {
     console.error(
       'warning: dates are in UTC; business days need the role reader for the whole ledger',

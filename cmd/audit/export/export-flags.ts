@@ -15,13 +15,13 @@ import {
   type PeriodEnds,
 } from '../../../tools/statements/bundle-period.ts';
 import { isDate } from '../../../tools/statements/calendar.ts';
-import { misuseOnError } from '../../../tools/terminal/exit.ts';
+import { MisuseError, misuseOnError } from '../../../tools/terminal/exit.ts';
 import { interruptible } from '../../../tools/terminal/interrupt.ts';
 import { addValue } from '../../../tools/terminal/parse.ts';
 import { withProgress } from '../../../tools/terminal/progress.ts';
 import { toJson } from '../../../tools/terminal/show.ts';
 import type { TimeFlags } from '../../../tools/terminal/time.ts';
-import { parseTimestamp } from '../../../tools/terminal/time.ts';
+import { parseTimestamp, timeText } from '../../../tools/terminal/time.ts';
 import { withRestarts } from '../../cluster/audit-chunks.ts';
 import { type ConnectionFlags, withClient, withConnection } from '../../cluster/connect.ts';
 import { type ExportSource, runningCluster, stoppedCluster } from './export-source.ts';
@@ -97,10 +97,20 @@ export function flagPeriod({
   from,
   to,
 }: Pick<PeriodFlags, 'from' | 'to'>): Pick<BundleRequest, 'from' | 'to'> {
-  return {
-    from: from === undefined ? null : parsePoint('--from', from, 'start'),
-    to: to === undefined ? null : parsePoint('--to', to, 'end'),
-  };
+  const start = from === undefined ? null : parsePoint('--from', from, 'start');
+  const end = to === undefined ? null : parsePoint('--to', to, 'end');
+  // A date may mean a business day, whose ends are not known here, so it is not compared with a time.
+  const isComparable = isDate(from ?? '') === isDate(to ?? '');
+  if (
+    isComparable &&
+    start &&
+    end &&
+    'timeNs' in start &&
+    'timeNs' in end &&
+    start.timeNs > end.timeNs
+  )
+    throw new MisuseError(`--from ${from} is after --to ${to}`);
+  return { from: start, to: end };
 }
 
 export function sourceOf(flags: ExportFlags): ExportSource {
@@ -135,10 +145,7 @@ export async function makeBundle(
     progress.done();
     const unsealed = period.to === null ? source.unsealed() : null;
     if (unsealed !== null) progress.note(unsealed);
-    if (Object.keys(days).length > 0)
-      progress.note(
-        "the bundle runs from seal to seal around these business days, so it may also have bookings of other days; for statements of exactly these days, give 'audit camt053' the same dates",
-      );
+    if (Object.keys(days).length > 0) progress.note(businessDaysNote(days));
     const fromEpoch = fromEpochOf(folder);
     if (period.from === null && fromEpoch > 0)
       progress.note(
@@ -147,6 +154,19 @@ export async function makeBundle(
     if (flags.json) console.log(toJson({ folder, files, bytes, fromEpoch, ...extraJsonFields }));
     else console.log(`${folder}: ${files} files, ${bytes} bytes`);
   });
+}
+
+/**
+ * Says how to select exactly the business days of a bundle. The verifier needs their cut-offs as
+ * times, because the bundle usually ends before the close of its last day was recorded.
+ */
+function businessDaysNote({ from, to }: PeriodEnds): string {
+  const cutOffs = [
+    from && 'timeNs' in from ? ` --from ${timeText(from.timeNs + 1n)}` : '',
+    to && 'timeNs' in to ? ` --to ${timeText(to.timeNs)}` : '',
+  ].join('');
+  const verify = cutOffs === '' ? 'no --from or --to' : cutOffs.trim();
+  return `the bundle runs from seal to seal around these business days, so it may also have bookings of other days; for exactly these days, give 'audit camt053' the same dates, and give the verifier ${verify}`;
 }
 
 export function fromEpochOf(bundle: string): number {

@@ -28,7 +28,8 @@ const REASONS = {
   dropped_unproved:
     'both bundles must be exports of all books, start at the same epoch, and extend past the promotion',
   epoch_form: 'the log entry is not a valid entry for this epoch',
-  file_changed: 'a file does not match its entry in the signed manifest',
+  file_changed:
+    'a file was changed or damaged after the bank signed the manifest; ask for the bundle again, packed in a zip file',
   file_huge: 'a text file is larger than any that Evenkeel writes',
   file_length: 'a file has the wrong length for the data that it must contain',
   file_missing: 'a file is missing',
@@ -47,14 +48,17 @@ const REASONS = {
   log_forked:
     'the log does not begin with its older version: an entry was changed after it had been shown',
   log_root: "the records do not match the log's hash: one was changed, left out, added or moved",
-  log_shrank: 'the log is shorter than an earlier version of it',
-  log_unknown: 'the policy has no key for this log',
+  log_shrank:
+    'the log is shorter than your checkpoint says: either this is an old bundle, or the bank has lost records that you have seen, as in a restore',
+  log_unknown:
+    'the policy has no key for this log, which is expected after a restore or promotion; get the new policy by your trusted route',
   key_retired: 'a signature was made with a key that had already been retired',
   logs_unlisted:
     "your list of witnesses has no 'log' line, so a witness may cosign these books under another name too",
   malformed: 'the data is not in any format that Evenkeel writes',
   manifest_form: 'the manifest has a malformed line',
-  manifest_signature: 'the manifest must have exactly one signature, by a key in the policy',
+  manifest_signature:
+    'the manifest is not signed by exactly one key in the policy; if the bank has rotated its keys, get the new policy by your trusted route',
   note_changed: "a transfer's note is not the one that was logged",
   note_form: 'a signed file, such as a checkpoint or the manifest, is malformed',
   note_late: "a transfer's note or hold was logged after a seal that covers the transfer",
@@ -194,13 +198,18 @@ function decodeText(bytes) {
   }
 }
 
+/** Converts UTF-16 with a byte order mark, as PowerShell writes it, to UTF-8. Returns other bytes unchanged. */
+function asUtf8(bytes) {
+  const wide = { fffe: 'utf-16le', feff: 'utf-16be' }[hex(bytes.subarray(0, 2))];
+  return wide === undefined ? bytes : utf8.encode(new TextDecoder(wide).decode(bytes));
+}
+
 /**
  * Decodes a text file that the auditor has kept, and undoes what mail and editors may have changed:
  * line endings, encoding and surrounding white space.
  */
 function keptText(bytes) {
-  const wide = { fffe: 'utf-16le', feff: 'utf-16be' }[hex(bytes.subarray(0, 2))];
-  const text = wide === undefined ? decodeText(bytes) : new TextDecoder(wide).decode(bytes);
+  const text = decodeText(asUtf8(bytes));
   return `${text.replace(/[ \t]*(\r\n?|\n)/g, '\n').trim()}\n`;
 }
 
@@ -321,17 +330,17 @@ function climb(at, last, hash, proof) {
 }
 
 export function verifyInclusion(index, size, leaf, proof, root) {
-  must(index < size && leaf.length === 32, 'proof_index', `leaf ${index} of ${size}`);
+  must(index < size && leaf.length === 32, 'proof_index', `entry ${index} of ${size}`);
   mustEqual(
     climb(index, size - 1, leaf, proof).whole,
     root,
     'proof_root',
-    `leaf ${index} of ${size}`,
+    `entry ${index} of ${size}`,
   );
 }
 
 export function verifyConsistency(oldSize, newSize, oldRoot, newRoot, proof) {
-  const where = `from ${oldSize} to ${newSize} leaves`;
+  const where = `from ${oldSize} to ${newSize} entries`;
   must(oldSize <= newSize, 'log_shrank', where);
   if (oldSize === 0) mustEqual(oldRoot, sha256(NOTHING), 'log_forked', where);
   if (oldSize === newSize) {
@@ -606,7 +615,7 @@ export async function verifyCheckpoint({ origin, size, note }, policy) {
     'key_retired',
     origin,
   );
-  must(isQuorum(signers, policy), 'quorum_missing', policy.quorum);
+  must(isQuorum(signers, policy), 'quorum_missing', `the quorum '${policy.quorum}' of ${origin}`);
   return [...policy.witnesses].filter(([, key]) => signers.has(key)).map(([name]) => name);
 }
 
@@ -804,7 +813,7 @@ function limitRemark(id) {
 function balancesOf(state) {
   const [held, debits, heldCredits, credits] = [32, 48, 64, 80].map((at) => big(state, at, 4));
   const pending = held + heldCredits === 0n ? '' : ` (pending: ${held} and ${heldCredits})`;
-  return `${u64(state, STATE.postings)} postings, debits ${debits}, credits ${credits}${pending}`;
+  return `${u64(state, STATE.postings)} postings since it was opened, debits ${debits}, credits ${credits}${pending} in minor units`;
 }
 
 // --- what a seal commits to: the states of all accounts, and their totals ---
@@ -1473,7 +1482,7 @@ class LogFolder {
     must(index === undefined || proof.index === index, 'proof_index', name);
     const { size, root } = this.checkpoint;
     verifyInclusion(proof.index, size, leafHash(proof.entry), proof.hashes, root);
-    must(proof.index < this.bound, 'leaf_unbound', `leaf ${proof.index} of ${this.folder}`);
+    must(proof.index < this.bound, 'leaf_unbound', `entry ${proof.index} of ${this.folder}`);
     return proof;
   }
 
@@ -1482,7 +1491,7 @@ class LogFolder {
    * Otherwise the next bundle could drop the excess.
    */
   async holdsHead({ size, root }) {
-    must(size <= this.bound, 'log_shrank', `from ${size} to ${this.bound} leaves`);
+    must(size <= this.bound, 'log_shrank', `${this.bound} entries instead of ${size}`);
     await this.holds(size, root);
   }
 
@@ -1490,7 +1499,7 @@ class LogFolder {
   async holds(size, root) {
     const now = this.checkpoint;
     const hasProof = size >= now.size || this.has(`consistency-${size}`);
-    must(hasProof, 'since_unproved', `${now.origin}, ${size} leaves`);
+    must(hasProof, 'since_unproved', `${now.origin}, ${size} entries`);
     const proof = size >= now.size ? [] : await this.consistency(size);
     verifyConsistency(size, now.size, root, now.root, proof);
   }
@@ -1649,7 +1658,7 @@ class Replay {
       }
     }
     if (this.isWhole)
-      must(hashed.size === this.to.size, 'log_root', `${hashed.size} leaves of ${this.to.size}`);
+      must(hashed.size === this.to.size, 'log_root', `${hashed.size} entries of ${this.to.size}`);
     if (this.isWhole) mustEqual(hashed.root(), this.to.root, 'log_root');
     while (this.stops.length > 0) this.#passStop();
     this.#compare();
@@ -1842,7 +1851,10 @@ async function checkUnit(log, { kind, ledger, account }, range) {
     await log.endOfContents(contents);
     checkTotals(rows, sealTo, content);
     const then = timeText(sealTo.timestamp);
-    return [`debits equal credits over ${rows.length} groups of accounts at ${then}`, content];
+    return [
+      `debits equal credits over ${rows.length} totals by ledger and account code at ${then}`,
+      content,
+    ];
   }
   const sealed = await log.accounts('states-to', sealTo);
   const states = Array.from(sealed.byId.values(), ({ state }) => state);
@@ -2112,12 +2124,16 @@ async function checkUnits(claims, logs, { scope, units, fromEpoch, toEpoch }, { 
   const canMatch = scope.kind === 'all' || (hasRecords(scope) && inScope.length > 1);
   const unmatched = await UnmatchedLegs.of(canMatch ? inScope : []);
   if (!isOfAll) return unmatched;
+  const empty =
+    'this ledger has no accounts; a bank has a ledger of its own, apart from its currency';
+  if (scope.kind === 'ledger' && contents.every((totals) => totals.length === 0))
+    claims.warn(`ledger ${scope.ledger}`, 'ledger_empty', empty);
   if (scope.kind === 'trial-balance')
     for (const { ledger, code, debits, credits } of sealedByCode(inScope).filter(
       (one) => one.code !== null,
     ))
       await claims.check(`ledger ${ledger}`, 'total', () => [
-        `code ${code}: debits ${debits}, credits ${credits}`,
+        `code ${code}: debits ${debits}, credits ${credits} in minor units`,
       ]);
   await claims.check('all units', 'clearing', () => {
     if (scope.kind === 'all')
@@ -2163,7 +2179,10 @@ async function checkTransfer(log, id) {
     [BOTH, HOME, FAR].includes(entry[AT.leg]);
   must(isIt && String(big(entry, AT.id, 4)) === id, 'record_foreign', log.folder);
   for (const { seal } of log.sealsBefore(index)) mustFollowSeal(entry, seal);
-  const text = `${transferText(entry)}; leaf ${index}${log.after(',', index)}`;
+  const text = `${transferText(entry)}; log entry ${index}${log.after(',', index)}`;
+  const zero =
+    "this transfer of 0 may begin an order of the bank, whose money other transfers move; ask for the customer's statement";
+  if (isControlRecord(entry)) log.claims.warn(log.folder, 'amount_zero', zero);
   return [text, entry];
 }
 
@@ -2509,7 +2528,7 @@ async function checkNotes(logs, noteLogs, { scope, units, fromEpoch, toEpoch }) 
         if (!isBound) log.claims.warn(log.folder, 'unbound', text);
         continue;
       }
-      must(isBound, 'leaf_unbound', `leaf ${leaf} of ${log.folder}`);
+      must(isBound, 'leaf_unbound', `entry ${leaf} of ${log.folder}`);
       must(leaf < ends[unit - 1].size, 'note_late', idText(id));
       if (kind !== KIND.transfer) continue;
       must(owed.addHold(unit, entry), 'record_foreign', `a transfer in ${log.folder}`);
@@ -2636,7 +2655,11 @@ function parseWitnesses(bytes) {
   const list = parsePolicy(bytes);
   must(list.quorum !== 'none', 'policy_form', 'a list of witnesses needs a quorum');
   for (const { name } of list.witnesses.values())
-    must(clusterOf(name) === undefined, 'policy_form', `${name} is a server of the bank`);
+    must(
+      clusterOf(name) === undefined,
+      'policy_form',
+      `${name} is a server of the bank, so this is the bank's policy and not a list of witnesses`,
+    );
   return list;
 }
 
@@ -3089,7 +3112,7 @@ class Period {
       if (cutOff === undefined && warnsIfCloseMissing)
         warnOnce(
           'day_in_utc',
-          `these records do not include the close of ${dayText(day)}, so that day is taken to end at midnight UTC`,
+          `these records do not include the close of ${dayText(day)}, so that day is taken to end at midnight UTC; for another cut-off, give a time instead of the day`,
         );
       // Time zones reach from 14 hours ahead of UTC to 12 hours behind it.
       if (cutOff < midnight - 14n * HOUR_NS || cutOff > midnight + 12n * HOUR_NS)
@@ -3100,14 +3123,11 @@ class Period {
       return cutOff ?? midnight;
     };
     let [after, until] = [sealFrom?.lastRow ?? -1n, sealTo.timestamp];
-    // The day before an institution's first has no close, so don't warn of that.
+    // An institution's first business day includes everything that was booked before it.
     const startsAtFirstBusinessDay =
       sealFrom === null && this.days.dayOf(ledger, unit, 0n) >= from?.day;
-    if (from !== undefined)
-      after =
-        from.day === undefined
-          ? from.first - 1n
-          : endOf(from.day - 1, isInstitution && !startsAtFirstBusinessDay);
+    if (from !== undefined && !startsAtFirstBusinessDay)
+      after = from.day === undefined ? from.first - 1n : endOf(from.day - 1, isInstitution);
     if (to !== undefined) until = to.day === undefined ? to.last : endOf(to.day, isInstitution);
     const isClosed = this.days.endOf(ledger, unit, to?.day) !== undefined;
     if (isClosed && (this.days.lastWorkedDay.get(ledger) ?? 0) < to.day)
@@ -3201,23 +3221,29 @@ async function sumsByAccount(logs, period) {
 
 /** Checks that the records cover the auditor's period, and returns it. For a statement it gives the closing balance. */
 async function checkPeriod(claims, logs, info, options) {
-  must(hasRecords(info.scope), 'scope_other', 'it has no records for --from, --to or --csv');
+  must(
+    hasRecords(info.scope),
+    'scope_other',
+    'it has no records, so it cannot be cut at --from or --to, or give working papers; ask for an export of the ledger',
+  );
   const period = await Period.of(claims, logs, info, options);
   const [startText, endText] = ['after', 'until'].map((end) => {
     const all = Array.from(period.bounds.values(), (bounds) => bounds[end]).sort((a, b) =>
       Number(a - b),
     );
-    return [...new Set([all[0], all.at(-1)].map(timeText))].join(' to ');
+    const textOf = (time) => (time < 0n ? 'the beginning of the books' : timeText(time));
+    const [first, last] = [all[0], all.at(-1)].map(textOf);
+    return first === last ? first : `${first} to ${last}, depending on the ledger and unit`;
   });
   if (info.scope.kind !== 'account')
     return [
-      `the records cover your period, which is cut off ${options.from === undefined ? '' : `at ${startText} and `}at ${endText}`,
+      `the records cover your period${options.from === undefined ? '' : `; its opening cut-off is ${startText}`}; its closing cut-off is ${endText}`,
       period,
     ];
   const [{ id, ledger, ...sums }] = (await sumsByAccount(logs, period)).values();
   const posted = `debits ${sums.debitsBefore + sums.debits}, credits ${sums.creditsBefore + sums.credits}`;
   return [
-    `account ${shown(id)} in ledger ${ledger} at ${endText}: ${posted} (pending: ${sums.debitsPending} and ${sums.creditsPending})${limitRemark(id)}`,
+    `account ${shown(id)} in ledger ${ledger} at ${endText}: ${posted} (pending: ${sums.debitsPending} and ${sums.creditsPending}) in minor units${limitRemark(id)}`,
     period,
   ];
 }
@@ -3318,7 +3344,7 @@ function textCell(text) {
 const idCell = (id) => (id < 10n ** 15n ? `${id}` : `0x${id.toString(16)}`);
 
 const UNVERIFIED =
-  "Columns whose names end in _unverified are the bank's word, and so is the place of the decimal point in amounts. All else is as the checkpoint binds it, including the times and cut-offs that the bank has logged.";
+  "Columns whose names end in _unverified are the bank's word, and so is the place of the decimal point in amounts. The signed checkpoint covers everything else, including the times and cut-offs that the bank has logged.";
 
 /** Lays out what a verified bundle proves as tables. A row is an object whose keys name the columns. */
 class WorkingPapers {
@@ -3390,6 +3416,7 @@ class WorkingPapers {
       if (code !== null)
         yield {
           ...this.#accountCells('', id),
+          party: id >> 64n === 2n ** 64n - 2n ? '' : idCell(id >> 64n),
           ...this.#ledgerCells(ledger),
           code,
           ...this.#balanceCells(sums),
@@ -3441,8 +3468,10 @@ class WorkingPapers {
       sides,
       code: u16(entry, AT.code),
       pending_id: idCell(big(entry, AT.pendingId, 4)),
+      user_data_128: idCell(big(entry, AT.userData128, 4)),
       imported: (flags & FLAG.imported) !== 0,
       ...(this.notes && Object.fromEntries(texts)),
+      ...(this.notes && { note_erased: this.notes.get(noteKey(entry, AT.timestamp)) === null }),
     };
   }
 
@@ -3595,7 +3624,10 @@ export async function verifyBundle(bundle, options = {}) {
     };
   };
   const isWhole = await claims.check('bundle', 'files', async () => {
-    await checkFiles(files, parseNote(await readText(files, 'MANIFEST')));
+    const manifest = await readText(files, 'MANIFEST');
+    const isResaved = manifest[0] === 0xef || manifest.includes(13);
+    must(!isResaved, 'file_changed', 'MANIFEST has Windows line endings or a byte order mark');
+    await checkFiles(files, parseNote(manifest));
     return [`${files.sizes.size} files match the signed manifest`];
   });
   if (!isWhole && !explain) return end();
@@ -4005,7 +4037,7 @@ export const OPTIONS = {
   '--csv': { value: 'folder', help: 'write working papers (--from to --to) into this new folder' },
   '--labels': {
     value: 'file',
-    parse: async (file) => parseLabels(await readFile(file)),
+    parse: async (file) => parseLabels(asUtf8(await readFile(file))),
     help: "with --csv: the names of accounts, as 'audit labels' printed them",
   },
   '--control-records': {
@@ -4066,6 +4098,30 @@ function helpLines() {
   ];
 }
 
+/** Parses an option's argument. An error names the option. */
+async function parseArgument(flag, parse, text) {
+  try {
+    return await parse(text);
+  } catch (error) {
+    throw new Error(`${flag}: ${error.message}`);
+  }
+}
+
+/**
+ * Throws unless `folder` is a folder that could be a bundle. A folder that merely contains a bundle
+ * is the auditor's mistake, and must not count as a failure of the bank.
+ */
+async function mustBeBundleFolder(folder) {
+  const { existsSync, readdirSync, statSync } = await import('node:fs');
+  if (!existsSync(folder)) throw new Error(`there is no folder ${folder}`);
+  if (!statSync(folder).isDirectory())
+    throw new Error(`${folder} is a file; unpack it, and give the bundle's folder`);
+  const isBundle = (name) => existsSync(`${folder}/${name}/MANIFEST`);
+  const inner = isBundle('.') ? undefined : readdirSync(folder).find(isBundle);
+  if (inner !== undefined)
+    throw new Error(`${folder} is not a bundle; did you mean ${folder}/${inner}?`);
+}
+
 /** Returns the options by their names in camel case, and the paths of the files that they name. */
 async function readOptions(args) {
   const [options, files] = [
@@ -4085,8 +4141,8 @@ async function readOptions(args) {
     const { value: what, parse = (text) => text, isRepeatable } = OPTIONS[flag];
     if (what !== undefined && args[++i] === undefined) throw new Error(`${flag} needs a ${what}`);
     if (OWN_FILES.includes(what)) files.push(args[i]);
-    const value = what === undefined ? true : await parse(args[i]);
     const name = flag.slice(2).replace(/-(.)/, (_, letter) => letter.toUpperCase());
+    const value = what === undefined ? true : await parseArgument(flag, parse, args[i]);
     options[name] = isRepeatable ? [...options[name], value] : value;
   }
   return { options, files };
@@ -4111,8 +4167,13 @@ async function parseArguments(args) {
     ],
     [csv === undefined && (labels ?? controlRecords), '--labels and --control-records need --csv'],
     [from?.first > to?.last, '--from is after --to'],
+    [
+      options.asked?.first > BigInt(Date.now()) * 1_000_000n + CLOCK_SKEW_NS,
+      "--asked is in the future; check it, and this machine's clock",
+    ],
   ].find(([isWrong]) => isWrong);
   if (misuse !== undefined) throw new Error(misuse[1]);
+  for (const one of [folder, dropped ?? []].flat()) await mustBeBundleFolder(one);
   for (const file of [...outside, dropped ?? []].flat()) await mustLieOutside(folder, file);
   for (const file of dropped === undefined ? [] : outside) await mustLieOutside(dropped, file);
   const readAllSince = (files) => Promise.all(files.map((file) => readSince(file, options)));
@@ -4137,7 +4198,8 @@ export async function main(
   refuse = (why) => console.error(`verify: ${why}`),
 ) {
   // A hostile bundle must not be able to print terminal control sequences or lines of its own.
-  const print = (line) => printLine(line.replace(/[\p{C}\p{Zl}\p{Zp}]/gu, '?'));
+  const printable = (line) => line.replace(/[\p{C}\p{Zl}\p{Zp}]/gu, '?');
+  const print = (line) => printLine(printable(line));
   if (args.includes('--help') || args.includes('-h')) {
     for (const line of helpLines()) print(line);
     // A script must not take the help for a bundle that has passed.
@@ -4147,7 +4209,7 @@ export async function main(
   try {
     options = await parseArguments(args);
   } catch (error) {
-    refuse(error.message);
+    refuse(printable(error.message));
     return 2;
   }
   const { verdict, claims, warnings, tables } = await (options.lost === undefined

@@ -25,6 +25,9 @@ const PATTERNS: Readonly<Record<SubjectKind, RegExp>> = {
   customers: new RegExp(`(?:, borrower |"(?:customer|borrower)":")${NUMBER}`, 'g'),
 };
 
+/** The detail of a line about erased notes, with the ids of their transfers. */
+const ERASURE = /^(?:asked to erase|erased) the notes of (0x[\da-f]+(?:, 0x[\da-f]+)*)$/;
+
 /** Returns the details that list these ids, such as `accounts 7 8`, one for each line. */
 export function listedDetails(kind: SubjectKind, ids: Iterable<bigint>): string[] {
   const all = [...ids];
@@ -53,5 +56,7 @@ function accountsOfExport(request: string): string {
 function idsIn(detail: string, kind: SubjectKind): bigint[] {
   const [, listed, ids] = /^(\w+)((?: \d+)+)$/.exec(detail) ?? [];
   if (listed === kind) return ids!.trim().split(' ').map(BigInt);
+  const [, erased] = ERASURE.exec(detail) ?? [];
+  if (erased !== undefined && kind === 'transfers') return erased.split(', ').map(BigInt);
   return [...detail.matchAll(PATTERNS[kind])].map(([, id]) => BigInt(id!));
 }

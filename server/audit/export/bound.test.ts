@@ -135,7 +135,7 @@ describe('what is appended after the kept checkpoint', () => {
       policy: POLICY,
       since,
     });
-    expect(claims.at(-2)!.text).toMatch(/moves 1 minor .*; leaf \d+, after epoch 2$/);
+    expect(claims.at(-2)!.text).toMatch(/moves 1 minor .*; log entry \d+, after epoch 2$/);
     for (const request of [{}, STATEMENT])
       expect(await outcome(new History([PAID, again]).bundle(request))).toBe('transfer_twice');
   });

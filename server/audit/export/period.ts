@@ -124,7 +124,7 @@ export function sizeSince(store: AuditStore, clusterId: string, note: string): n
 }
 
 function unknownLog(origin: string): EvenkeelError {
-  const message = `log_unknown: the checkpoint belongs to ${origin}, which is neither a log of this cluster nor a prefix of one`;
+  const message = `log_unknown: the checkpoint belongs to ${origin}, and this cluster does not continue it: it is either of another bank, or newer than the point to which this cluster was restored or promoted`;
   return new EvenkeelError('log_unknown', message);
 }
 
