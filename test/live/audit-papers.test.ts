@@ -4,6 +4,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { parse } from 'csv-parse/sync';
 import { expect, onTestFinished, test } from 'vitest';
 import { bankDemoOn } from '../../bench/bank/demo.ts';
+import { sendControl } from '../../live/cluster/control-client.ts';
 import { connect, startCluster } from './support/cluster.ts';
 import { Command } from './support/command.ts';
 import { tempFolder } from './support/defer.ts';
@@ -19,7 +20,11 @@ const sum = (rows: Row[], column: string) =>
 async function startAudit() {
   const root = tempFolder(onTestFinished);
   const cluster = await startCluster(onTestFinished, join(root, 'bank'), {}, { zones: 1 });
-  const env = { EVENKEEL_SERVERS: cluster.addresses.join() };
+  return { root, cluster, ...(await auditorOf(root, cluster.addresses)) };
+}
+
+async function auditorOf(root: string, addresses: readonly string[]) {
+  const env = { EVENKEEL_SERVERS: addresses.join() };
   const run = async (line: string, code = 0) => {
     const command = new Command(onTestFinished, line.split(' '), env, root);
     expect((await command.ended).code, `${line}\n${command.stdout}${command.stderr}`).toBe(code);
@@ -30,7 +35,7 @@ async function startAudit() {
   await save('audit policy', 'policy.txt');
   const table = (path: string): Row[] =>
     parse(readFileSync(join(root, `${path}.csv`)), { columns: true, bom: true });
-  return { root, cluster, run, save, table };
+  return { run, save, table };
 }
 
 test("the demo bank's working papers tie to its balance sheet to the cent", {
@@ -171,4 +176,65 @@ test('the papers name the currency of a ledger with a name of its own', async ()
   await save('audit labels', 'labels.jsonl');
   await run('audit verify books --policy policy.txt --labels labels.jsonl --csv papers');
   expect(table('papers/accounts')).toMatchObject([{ currency_unverified: 'CHF' }]);
+});
+
+test('the small proofs of a year end in Berlin say what they leave open', {
+  timeout: 300_000,
+}, async () => {
+  const root = tempFolder(onTestFinished);
+  const up = new Command(onTestFinished, 'up --single --temporary --port 0 --json'.split(' '));
+  await up.says('stdout', /}\n/, 90_000);
+  const { control, servers } = JSON.parse(up.stdout);
+  const moveTo = (to: string) =>
+    sendControl(+control.split(':')[1], { command: 'advanceClock', to });
+  const { run, table } = await auditorOf(root, [servers[0].address]);
+  const verify = async (line: string, code = 0) =>
+    (await run(`audit verify ${line} --policy policy.txt`, code)).stdout;
+
+  await moveTo('2089-12-31T10:00:00Z');
+  const terms = [{ product: 1, from: '2089-12-31', rate: '3%', dayCount: 'ACT/360' }];
+  const bank = { name: 'mini', ledger: 7001, scale: 2, currency: 'EUR', timeZone: 'Europe/Berlin' };
+  writeFileSync(
+    join(root, 'bank.json'),
+    JSON.stringify({ ...bank, firstDay: '2089-12-31', terms }),
+  );
+  await run('bank open bank.json');
+  await run('loan open 7 --product 1 --limit 5,000');
+  await run('loan draw 7 1,000');
+  await run('loan repay 7 100 --id 1003');
+  // It is the new year in Berlin, but not yet in UTC.
+  await moveTo('2089-12-31T23:30:00Z');
+  await run('loan draw 7 500');
+  await run('trial-balance');
+  await moveTo('2090-01-01T01:00:00Z');
+  await run('day close 2089-12-31');
+
+  await run('audit export books');
+  const year = '--from 2089-01-01 --to 2089-12-31';
+  expect(await verify(`books ${year} --csv papers`)).toContain(
+    'opening cut-off is the beginning of the books; its closing cut-off is 2089-12-31T22:59:59.999Z',
+  );
+  const principal = (papers: string) =>
+    table(`${papers}/accounts`).filter(({ code }) => code === '1110');
+  expect(principal('papers')).toMatchObject([{ party: '7', opening: '0.00', closing: '900.00' }]);
+  expect(table('papers/transfers').filter((one) => one.user_data_128 === '1003')).toMatchObject([
+    { code: '5', amount: '100.00' },
+  ]);
+
+  const { stderr: advice } = await run(`audit export year --ledger mini ${year}`);
+  await verify(`year ${/--to \S+/.exec(advice)![0]} --csv own`);
+  expect(principal('own')).toMatchObject([{ closing: '900.00' }]);
+
+  await run('audit prove transfer 1003 order');
+  expect(await verify('order')).toContain('[amount_zero]');
+  await run('audit export euros --ledger EUR');
+  expect(await verify('euros')).toContain('[ledger_empty]');
+  expect(await verify('year')).not.toContain('WARN');
+  expect((await run('audit prove trial-balance totals --at 2089-12-31')).stderr).toContain(
+    'may include later bookings',
+  );
+  const absent = await run('audit prove balance 12345 absent --at 2089-12-31', 1);
+  expect(absent.stderr).toContain('account_not_found');
+  expect(absent.stderr).not.toContain('role reader');
+  await run('audit export none --from 2089-12-31 --to 2089-01-01', 2);
 });

@@ -6,6 +6,8 @@ import { TransferFlag } from '../../../ledger/layout.ts';
 import { Access } from '../../../proto/evenkeel/v1/access_pb.ts';
 import { ErasureStatus, EventKind, Ledger } from '../../../proto/evenkeel/v1/ledger_pb.ts';
 import { ACCESS_LOG_FOLDER } from '../access-log/format.ts';
+import { readRecords } from '../access-log/records.ts';
+import { folderSource } from '../access-log/source.ts';
 import { GuardedCluster, numberOf, ROOT, u128 } from './testing/cluster.ts';
 
 const { method } = Ledger;
@@ -180,5 +182,10 @@ describe('transfer notes with access control', () => {
     expect(log).toMatch(/cert:emil.*Access\/Approve.*erased the notes of 0x4/);
     expect(log).toMatch(/cert:emil.*Access\/Approve.*erased the notes of 0x6, 0x7/);
     expect(log).not.toContain('secret');
+    const filter = { fromMs: 0, toMs: Infinity, names: [], subject: { transfer: 2n } };
+    const about = readRecords([folderSource(1, cluster.path('data-1'))], filter, () => {});
+    expect(await Array.fromAsync(about, ({ detail }) => detail)).toContain(
+      'erased the notes of 0x1, 0x2',
+    );
   });
 });

@@ -18,6 +18,10 @@ const folder = mkdtempSync(join(tmpdir(), 'evenkeel-bad-bundle-'));
 afterAll(() => rmSync(folder, { recursive: true }));
 const noText = join(folder, 'no-text');
 writeFileSync(noText, Buffer.of(255));
+const parent = mkdtempSync(join(tmpdir(), 'evenkeel-unzipped-'));
+afterAll(() => rmSync(parent, { recursive: true }));
+mkdirSync(join(parent, 'books'));
+writeFileSync(join(parent, 'books', 'MANIFEST'), '');
 
 /** An outcome is either a reason like this, or a verdict in capitals. */
 const REASON = /^[a-z_]+$/;
@@ -45,6 +49,14 @@ function otherUnit(): Files {
 
 const BAD: Readonly<Record<string, readonly [Files, ...string[]]>> = {
   'without a manifest': [without('MANIFEST'), 'file_missing'],
+  'with CRLF in its manifest': [
+    withFile(files, 'MANIFEST', (bytes) => Buffer.from(`${bytes}`.replaceAll('\n', '\r\n'))),
+    'file_changed',
+  ],
+  'with a byte order mark before its manifest': [
+    withFile(files, 'MANIFEST', (bytes) => Buffer.from(`\ufeff${bytes}`)),
+    'file_changed',
+  ],
   'with half a manifest': [
     withFile(files, 'MANIFEST', (bytes) => bytes.subarray(0, bytes.length >> 1)),
     'note_form',
@@ -236,7 +248,11 @@ describe('the program', () => {
   });
 
   it.each([
-    [[join(folder, 'nowhere')], 'nowhere'],
+    [[join(folder, 'nowhere')], 'there is no folder'],
+    [[noText], 'is a file; unpack it'],
+    [[parent], `did you mean ${parent}/books?`],
+    [[folder, '--asked', ''], '--asked: '],
+    [[folder, '--asked', '2999-01-01'], '--asked is in the future'],
     [[folder, '--policy'], 'needs a file'],
     [[folder, '--policy', join(folder, 'none')], 'none'],
     [[folder, '--policy', join(folder, 'policy.txt')], 'is inside a bundle'],
