@@ -105,7 +105,7 @@ async function add(place: string, flags: Flags): Promise<void> {
   const recipients = await recipientsIn(flags);
   assertParentExists(place);
   const chunks = auditChunks(flags);
-  const { about, records, bytes, readers } = await onBackup(
+  const { about, records, bytes, readers, droppedReaders } = await onBackup(
     place,
     `backing up to ${place}`,
     ({ store, signal, progress, onProgress }) =>
@@ -137,6 +137,10 @@ async function add(place: string, flags: Flags): Promise<void> {
       `${shortKey(key)} can't decrypt all earlier cuts, so it can't restore this backup; to use this key, begin a backup in a new place`,
     );
   }
+  for (const key of droppedReaders)
+    console.error(
+      `warning: ${shortKey(key)} is no longer a recipient, so it can't restore this cut or any later one; to use this key again, begin a backup in a new place`,
+    );
   const accessLogFiles =
     flags.accessLog &&
     (await onBackup(place, 'storing the access logs', (job) =>

@@ -99,6 +99,10 @@ export async function addCopiedBase(place: string, flags: BaseFlags): Promise<vo
     try {
       const old = await Backup.open(store, policy, identities);
       const chain = await BackupChain.of(old, await old.folders.newest(), from ?? 'horizon');
+      if (chain.isEncrypted && recipients === undefined)
+        job.onWarning(
+          `${flags.copyBase} is encrypted, but ${place} and all its later cuts will not be; to encrypt them, copy to an empty place with --recipient`,
+        );
       const ask: FetchCut = (request) =>
         chunks(job.signal, (calls, address, abort) => calls.backup(address, request, abort));
       const options = { ...job, ask: isClusterNamed ? ask : undefined };

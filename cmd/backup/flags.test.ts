@@ -6,7 +6,7 @@ import {
   generateX25519Identity,
   identityToRecipient,
 } from 'age-encryption';
-import { afterAll, expect, test } from 'vitest';
+import { afterAll, expect, onTestFinished, test, vi } from 'vitest';
 import { identitiesIn, recipientsIn } from '../options/backup-keys.ts';
 import { pointOf } from './backup-flags.ts';
 
@@ -65,4 +65,14 @@ test.each<[string, () => Promise<unknown>]>([
   const error = await read().catch((thrown: unknown) => thrown);
   expect(error).toMatchObject({ name: 'MisuseError', message: expect.stringContaining(text) });
   expect((error as Error).message).not.toContain(secret.slice(20, 40));
+});
+
+test('the recipients come from the environment, unless a flag names any', async () => {
+  const other = await identityToRecipient(await generateX25519Identity());
+  vi.stubEnv('EVENKEEL_RECIPIENTS', `${key}, ${other}`);
+  onTestFinished(() => void vi.unstubAllEnvs());
+  expect((await recipientsIn({}))?.keys).toEqual([key, other]);
+  expect((await recipientsIn({ recipientsFile: fileOf(other) }))?.keys).toEqual([other]);
+  vi.stubEnv('EVENKEEL_RECIPIENTS', secret);
+  await expect(recipientsIn({})).rejects.toThrow('EVENKEEL_RECIPIENTS, key number 1 is a secret');
 });

@@ -153,7 +153,7 @@ async function readCa(folder: string): Promise<CertPair> {
   const { certFile, keyFile } = filesOf(folder, 'ca');
   if (!existsSync(certFile)) {
     throw new MisuseError(
-      `there is no ${certFile}: make it with 'evenkeel cert ca', or give --ca-dir`,
+      `there is no ${certFile}: give the CA's folder with --ca-dir, or for a new cluster make a CA with 'evenkeel cert ca'`,
     );
   }
   const ca = await asMisuse(() => readPair(certFile, keyFile));

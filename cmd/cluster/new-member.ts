@@ -34,8 +34,9 @@ export function unitsBehind(state: PollState, id: number): string {
   const view = state.views.find(({ serverId }) => serverId === id);
   // For a server that gets no unit, its own response is the only sign that it has joined.
   const getsNone = state.units.every(({ holders }) => !holders.includes(id));
-  if (getsNone && (view === undefined || view.registryLeaderServerId === 0 || !knows(view)))
-    return 'it has not heard from the cluster yet: check that it is running at these addresses';
+  const isUnreached = view === undefined ? getsNone : view.registryLeaderServerId === 0;
+  if (isUnreached || (getsNone && !knows(view!)))
+    return 'it has not heard from the cluster yet: check that it is running, and that its peer address is right';
   return unitsLeft(state, 'have not caught up on it', (unit) => {
     const { latest, holders, caughtUp, isPlaced } = unit;
     if (isPlaced)

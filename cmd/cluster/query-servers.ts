@@ -55,7 +55,8 @@ export function failureTexts(results: readonly TopologyResult[]): string[] {
 
 function isAboutCredentials(error: unknown): boolean {
   return (
-    error instanceof ClientError && ['unauthenticated', 'untrusted_server'].includes(error.code)
+    error instanceof ClientError &&
+    ['unauthenticated', 'untrusted_server', 'permission_denied'].includes(error.code)
   );
 }
 

@@ -27,16 +27,25 @@ export const identityOption = (): Option =>
   repeated('--identity <file>', "secret keys of an encrypted backup, as 'age-keygen' writes them");
 
 export const recipientOptions = (): Option[] => [
-  repeated('--recipient <key>', 'encrypt to this age public key (age1...)'),
+  repeated(
+    '--recipient <key>',
+    'encrypt to this age public key, age1... (default: the keys in EVENKEEL_RECIPIENTS)',
+  ),
   repeated('--recipients-file <file>', 'encrypt to the public keys in this file, one a line'),
 ];
 
+/** Returns the public keys of the flags, or else those of EVENKEEL_RECIPIENTS, or undefined if there are none. */
 export async function recipientsIn(flags: RecipientFlags): Promise<Recipients | undefined> {
-  const { recipient = [], recipientsFile = [] } = flags;
+  const { recipientsFile = [] } = flags;
+  const isFromFlags = (flags.recipient ?? flags.recipientsFile) !== undefined;
+  const source = isFromFlags ? '--recipient' : 'EVENKEEL_RECIPIENTS, key';
+  const recipient = isFromFlags
+    ? (flags.recipient ?? [])
+    : (process.env.EVENKEEL_RECIPIENTS?.match(/[^\s,]+/g) ?? []);
   if (recipient.length + recipientsFile.length === 0) return undefined;
   return asMisuse(() =>
     recipientsOf([
-      ...recipient.map((key, i) => ({ key, source: `--recipient number ${i + 1}` })),
+      ...recipient.map((key, i) => ({ key, source: `${source} number ${i + 1}` })),
       ...recipientsFile.flatMap((file) => keysIn('--recipients-file', file)),
     ]),
   );

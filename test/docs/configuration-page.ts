@@ -41,7 +41,8 @@ file, which \`evenkeel init\` normally writes for you. This is the file of the f
 }
 \`\`\`
 
-The file is read once, at the start. An environment variable overrides a field:
+The file is read once, at the start. A relative path in it counts from the server's working directory.
+An environment variable overrides a field:
 \`EVENKEEL_CONSENSUS_HEARTBEAT_MS=50\` sets \`consensus.heartbeatMs\`, and lists are written as JSON. Note
 that \`EVENKEEL_SERVERS\` is such a list for a server, while other commands read it as plain addresses.
 

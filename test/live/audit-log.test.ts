@@ -136,6 +136,13 @@ test(
     });
     const secretFile = join(folder, 'audit-secret.txt');
     const [firstSecret, nextSecret] = [readFileSync(secretFile), `${'7'.repeat(64)}\n`];
+    // The file of another cluster has a next line too.
+    writeFileSync(secretFile, `${'6'.repeat(64)}\n${nextSecret}`);
+    expect(await audit('rotate-keys')).toMatchObject({
+      code: 1,
+      stderr: expect.stringMatching(/other_secret: .*put the previous file back/),
+    });
+    writeFileSync(secretFile, firstSecret);
     appendFileSync(secretFile, nextSecret);
     expect(await audit('rotate-keys')).toMatchObject({ code: 0, stderr: '' });
     expect(await audit('rotate-keys')).toMatchObject({

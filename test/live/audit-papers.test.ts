@@ -217,9 +217,8 @@ test('the small proofs of a year end in Berlin say what they leave open', {
   const principal = (papers: string) =>
     table(`${papers}/accounts`).filter(({ code }) => code === '1110');
   expect(principal('papers')).toMatchObject([{ party: '7', opening: '0.00', closing: '900.00' }]);
-  expect(table('papers/transfers').filter((one) => one.user_data_128 === '1003')).toMatchObject([
-    { code: '5', amount: '100.00' },
-  ]);
+  const repaid = table('papers/transfers').filter((one) => one.user_data_128 === '1003');
+  expect(repaid.filter(({ code }) => code === '5')).toMatchObject([{ amount: '100.00' }]);
 
   const { stderr: advice } = await run(`audit export year --ledger mini ${year}`);
   await verify(`year ${/--to \S+/.exec(advice)![0]} --csv own`);

@@ -106,6 +106,10 @@ test('a cluster comes back from an encrypted base in a bucket, archives again, a
     );
   };
   await provesContinuity('bundle-1', epoch);
+  const plain = `backup ${file('plain')} --copy-base ${old} ${keys}`;
+  expect((await run(onTestFinished, plain.split(' '), s3)).stderr).toContain(
+    `${old} is encrypted, but`,
+  );
   await json(`backup ${next} --copy-base ${old} ${keys} ${to}`);
   await json(`backup ${next} ${to} ${at}`);
   const later = await archive(next);

@@ -16,6 +16,8 @@ export interface LastCut {
   readonly before: (CutEnd & { readonly time: string }) | null;
   /** The new increment's public keys (recipients) that can also decrypt all earlier increments. */
   readonly readers: readonly string[];
+  /** The public keys that can decrypt the backup so far, but not the new increment. */
+  readonly droppedReaders?: readonly string[];
 }
 
 /**
@@ -46,7 +48,9 @@ export async function lastCut(store: FileStore, recipients: readonly string[]): 
     if (last.isEncrypted) {
       const index = parseIndex(folder, await getFile(store, `${folder}/${INDEX_FILE}`));
       assertThere(index.files);
-      return { before: endOf(index), readers: commonReaders(store, index.readers, recipients) };
+      const readers = commonReaders(store, index.readers, recipients);
+      const droppedReaders = index.readers.filter((key) => !readers.includes(key));
+      return { before: endOf(index), readers, droppedReaders };
     }
     const cut = await BackupCut.read(store, last);
     if (!isBase) assertThere(cut.files.keys());

@@ -33,6 +33,8 @@ const SHIPPED_FILES = {
 
 const BACKUP_ENV = `# Where the backup goes: a folder below /var/backups/evenkeel, or s3://BUCKET/PREFIX.
 TARGET=
+# To encrypt the backup, list age public keys, separated by commas. Do so before the first run.
+#EVENKEEL_RECIPIENTS=age1...,age1...
 # For a bucket, also set AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY, and AWS_REGION or AWS_ENDPOINT_URL.
 `;
 

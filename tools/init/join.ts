@@ -163,6 +163,11 @@ function joinerConfig({ config: model, lastId }: ServerTemplate, flags: JoinFlag
   const id = flags.id === undefined ? lastId + 1 : parseWhole('--id', flags.id, SERVER_ID_MAX, 1);
   if (id <= lastId)
     throw new MisuseError(`--id: ids are never used again, so choose an id above ${lastId}`);
+  const holder = model.servers.find((one) => one.address === address);
+  if (holder !== undefined)
+    throw new MisuseError(
+      `--join: server ${holder.id} has the address ${address}; if you have removed it, move its folder away and add --id ${id}; after a promotion, first copy the promoted server's files into its folder`,
+    );
   const zones = model.zones!;
   const existing = zones.find(({ name }) => name === zone);
   if (existing === undefined && city === undefined)

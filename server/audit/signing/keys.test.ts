@@ -41,3 +41,17 @@ it.each([
     ]);
   },
 );
+
+it('a secret file continues another only with the same first secret and salts', () => {
+  const keysOf = (text: string) => new AuditKeys(text, 'test');
+  const salts = restoredSalts.split('\n').filter((line) => line.startsWith('salt'));
+  const first = keysOf([...salts, SECRETS[0]].join('\n'));
+  const extended = keysOf([...salts, ...SECRETS].join('\n'));
+  const files = [
+    extended,
+    keysOf(extended.withRetired(CLUSTER, 2, [1, 1, 1])),
+    keysOf(SECRETS.join('\n')),
+    keysOf([...salts, SECRETS[1]].join('\n')),
+  ];
+  expect(files.map((keys) => keys.continues(first, CLUSTER))).toEqual([true, true, false, false]);
+});

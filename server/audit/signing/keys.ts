@@ -132,6 +132,15 @@ export class AuditKeys {
     return [this.retiredGenerations, ...publicKeys].join();
   }
 
+  /** Whether these keys fit the logs that were made with `older`: the first key and the salts are the same. */
+  continues(older: AuditKeys, clusterId: string): boolean {
+    const origin = originOf(clusterId, 1);
+    return (
+      this.verifierKey(origin, 0) === older.verifierKey(origin, 0) &&
+      Buffer.compare(this.saltKey(origin), older.saltKey(origin)) === 0
+    );
+  }
+
   /**
    * Returns the 32-byte key for the salts of a log's leaves. It is not rotated, because leaf hashes
    * must never change.

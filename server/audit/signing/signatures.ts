@@ -10,6 +10,7 @@ import {
 } from '../../../ledger/audit/key.ts';
 import { keyChange } from '../../../ledger/audit/key-change.ts';
 import { formatNote, parseSignature, signatureLine, signText } from '../../../ledger/audit/note.ts';
+import { EvenkeelError } from '../../core/error.ts';
 import { cosignerSeed } from './cosigner-seed.ts';
 import { AuditKeys, cosignerName, originOf, type RetiredKey } from './keys.ts';
 
@@ -131,10 +132,20 @@ export class Signatures {
     return formatNote({ text, signatures: [own, ...others] });
   }
 
-  /** Rereads the secret file, and forgets the signing keys that it has retired. Returns its fingerprint. */
+  /**
+   * Rereads the secret file, and forgets the signing keys that it has retired. Returns its
+   * fingerprint. Throws `other_secret` and keeps the keys if the file was replaced by one that the
+   * logs were not made with, because the server could not open them after a restart.
+   */
   reread(): string {
     const { retiredGenerations } = this.#keys;
-    this.#keys = AuditKeys.read(this.#signer.secretFile);
+    const { clusterId, secretFile } = this.#signer;
+    const keys = AuditKeys.read(secretFile);
+    if (!keys.continues(this.#keys, clusterId)) {
+      const text = `${secretFile} was replaced by a file with another first secret or other salts, perhaps that of a former cluster; put the previous file back before this server restarts`;
+      throw new EvenkeelError('other_secret', `other_secret: ${text}`);
+    }
+    this.#keys = keys;
     if (this.#keys.retiredGenerations !== retiredGenerations) this.#logKeys.clear();
     return this.#keys.fingerprint;
   }

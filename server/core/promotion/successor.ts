@@ -2,6 +2,7 @@ import { encodeMembership, votersOnly } from '../../../consensus/membership.ts';
 import type { ServerId } from '../../../consensus/types.ts';
 import type { WriteBatch } from '../../../ledger/write-batch.ts';
 import type { RegistryEntry } from '../registry/entry.ts';
+import { BACKUP_FEED } from '../registry/feeds.ts';
 import type { Predecessor } from '../registry/predecessor.ts';
 import { type Topology, zoneOfServer } from '../topology.ts';
 import type { StoppedUnit, Survivor } from './survivor.ts';
@@ -39,13 +40,14 @@ export function successorTopology({ self, topology }: Survivor): Topology {
 /**
  * Returns the first entry of the metadata log of the new cluster that a surviving server founds
  * after a disaster. Ledgers, grants and the four-eyes rule carry over, but not the requests that
- * wait for approval.
+ * wait for approval, nor the time of the last backup, because the new cluster needs a new backup.
  * The cut-off for archiving (horizon) names a numbered snapshot of all units. It carries over only
  * if every unit has reached that snapshot, because otherwise the new cluster reuses the number for
  * different transfers.
  */
 export function successionEntry(survivor: Survivor, predecessor: Predecessor): RegistryEntry {
-  const { access, formers, horizon, feeds } = survivor.registry;
+  const { access, formers, horizon } = survivor.registry;
+  const feeds = survivor.registry.feeds.filter(({ name }) => name !== BACKUP_FEED);
   const isSealed = horizon && survivor.units.every(({ machine }) => machine.epoch >= horizon.epoch);
   return {
     entry: 'succession',

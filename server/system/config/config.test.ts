@@ -82,7 +82,11 @@ describe('a field', () => {
   });
 
   test('is not taken from what a shell has set for clients', () => {
-    const env = { EVENKEEL_SERVERS: 'a:1, b:2', EVENKEEL_CLIENT: 'client.json' };
+    const env = {
+      EVENKEEL_SERVERS: 'a:1, b:2',
+      EVENKEEL_CLIENT: 'client.json',
+      EVENKEEL_RECIPIENTS: 'age1',
+    };
     expect(load(GOOD, {}, env).servers).toEqual(GOOD.servers);
     const servers = JSON.stringify([server(1, 'hz1'), server(2, 'hz2'), server(4, 'sh1')]);
     expect(load(GOOD, {}, { EVENKEEL_SERVERS: servers }).servers[2]?.id).toBe(4);

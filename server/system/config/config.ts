@@ -65,11 +65,11 @@ export function loadConfig(
 }
 
 /**
- * Removes the variables meant for client commands: EVENKEEL_CLIENT, and EVENKEEL_SERVERS if it is a
- * list of host:port. As JSON, the latter sets the server's own `servers`.
+ * Removes the variables meant for client commands: EVENKEEL_CLIENT, EVENKEEL_RECIPIENTS, and
+ * EVENKEEL_SERVERS if it is a list of host:port. As JSON, the latter sets the server's own `servers`.
  */
 function withoutClientSettings(env: EnvVars): EnvVars {
-  const { EVENKEEL_CLIENT: _, EVENKEEL_SERVERS: servers, ...others } = env;
+  const { EVENKEEL_CLIENT: _, EVENKEEL_RECIPIENTS: __, EVENKEEL_SERVERS: servers, ...others } = env;
   const isForClients = servers?.split(',').every((address) => isAddress(address.trim())) ?? true;
   return isForClients ? others : { ...others, EVENKEEL_SERVERS: servers };
 }

@@ -31,7 +31,7 @@ spec:
                 [evenkeel, backup, $(TARGET), --access-log, --policy, /etc/evenkeel/policy.txt]
               env:
                 - { name: EVENKEEL_CLIENT, value: /etc/evenkeel/client.json }
-              # TARGET, which is s3://BUCKET/PREFIX, and the bucket's endpoint and credentials.
+              # TARGET, which is s3://BUCKET/PREFIX, the keys to encrypt to, and the bucket's settings.
               envFrom:
                 - secretRef: { name: evenkeel-jobs-backup-env }
               resources:
