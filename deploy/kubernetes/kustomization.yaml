@@ -6,7 +6,7 @@ namespace: evenkeel
 images:
   - name: evenkeel
     newName: registry.example/evenkeel
-    newTag: 0.6.0-dev
+    newTag: 0.6.0
 resources:
   - namespace.yaml
   - disruption-budget.yaml

@@ -3,7 +3,7 @@
   <modelVersion>4.0.0</modelVersion>
   <groupId>evenkeel</groupId>
   <artifactId>evenkeel-client</artifactId>
-  <version>0.6.0-SNAPSHOT</version>
+  <version>0.6.0</version>
   <description>The Java client of the Evenkeel ledger</description>
 
   <properties>

@@ -13,7 +13,7 @@
 
   <properties>
     <java.version>25</java.version>
-    <evenkeel.version>0.6.0-SNAPSHOT</evenkeel.version>
+    <evenkeel.version>0.6.0</evenkeel.version>
   </properties>
 
   <dependencies>
