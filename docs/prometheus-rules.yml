@@ -167,7 +167,7 @@ groups:
           summary: "Zone {{ $labels.zone }} has been drained for hours, and leads no unit"
       - alert: EvenkeelBackupMissing
         expr: max by (server_group, cluster) (evenkeel_last_backup_timestamp_seconds * on (job, cluster, instance) group_left (server_group) evenkeel:server) == 0
-        for: 26h
+        for: 3h
         labels: { severity: ticket, job: "{{ $labels.server_group }}" }
         annotations:
           runbook_url: docs/operate/alerts.md#backupmissing

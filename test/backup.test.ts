@@ -1176,7 +1176,10 @@ describe('an encrypted backup', async () => {
 
   it('changes its recipients only while one key can decrypt all cuts', async () => {
     await add(1, ann, bob);
-    expect(await add(2, bob, eve)).toMatchObject({ readers: [bob.key], droppedReaders: [ann.key] });
+    expect(await add(2, bob, eve)).toMatchObject({
+      readers: [bob.key],
+      droppedRecipients: [ann.key],
+    });
     expect(await codeOf(add(3, ann, eve))).toBe('other_recipients');
     const codes = [ann, bob, eve].map((pair) => codeOf(verifyBy(pair)));
     expect(await Promise.all(codes)).toEqual(['backup_encrypted', 'taken', 'backup_encrypted']);

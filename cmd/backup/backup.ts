@@ -105,7 +105,7 @@ async function add(place: string, flags: Flags): Promise<void> {
   const recipients = await recipientsIn(flags);
   assertParentExists(place);
   const chunks = auditChunks(flags);
-  const { about, records, bytes, readers, droppedReaders } = await onBackup(
+  const { about, records, bytes, readers, droppedRecipients } = await onBackup(
     place,
     `backing up to ${place}`,
     ({ store, signal, progress, onProgress }) =>
@@ -137,7 +137,7 @@ async function add(place: string, flags: Flags): Promise<void> {
       `${shortKey(key)} can't decrypt all earlier cuts, so it can't restore this backup; to use this key, begin a backup in a new place`,
     );
   }
-  for (const key of droppedReaders)
+  for (const key of droppedRecipients)
     console.error(
       `warning: ${shortKey(key)} is no longer a recipient, so it can't restore this cut or any later one; to use this key again, begin a backup in a new place`,
     );

@@ -33,9 +33,10 @@ export function unitsBehind(state: PollState, id: number): string {
   if (!knows(state.registry)) return 'the registry does not list it yet';
   const view = state.views.find(({ serverId }) => serverId === id);
   // For a server that gets no unit, its own response is the only sign that it has joined.
-  const getsNone = state.units.every(({ holders }) => !holders.includes(id));
-  const isUnreached = view === undefined ? getsNone : view.registryLeaderServerId === 0;
-  if (isUnreached || (getsNone && !knows(view!)))
+  const getsNoUnit = state.units.every(({ holders }) => !holders.includes(id));
+  const hasNotHeardFromCluster =
+    view === undefined ? getsNoUnit : view.registryLeaderServerId === 0;
+  if (hasNotHeardFromCluster || (getsNoUnit && !knows(view!)))
     return 'it has not heard from the cluster yet: check that it is running, and that its peer address is right';
   return unitsLeft(state, 'have not caught up on it', (unit) => {
     const { latest, holders, caughtUp, isPlaced } = unit;

@@ -23,7 +23,13 @@ export async function queryAll(flags: ServersFlags): Promise<TopologyResult[]> {
   const query = (address: string) => queryServer(address, flags, (error) => errors.push(error));
   const results = await withProbe(addresses, null, () => Promise.all(addresses.map(query)));
   const refusal = errors.find(isAboutCredentials);
-  if (refusal !== undefined && errors.length === results.length) throw withHint(refusal);
+  const haveAllFailed = errors.length === results.length;
+  if (refusal !== undefined && haveAllFailed) throw withHint(refusal);
+  // The usual hint for this code does not help a revoked name, whose message says what to do.
+  const denial = errors.find(
+    (one) => one instanceof ClientError && one.code === 'permission_denied',
+  );
+  if (denial !== undefined && haveAllFailed) throw denial;
   return [...results, ...(await Promise.all(othersIn(results).map(query)))];
 }
 
@@ -55,8 +61,7 @@ export function failureTexts(results: readonly TopologyResult[]): string[] {
 
 function isAboutCredentials(error: unknown): boolean {
   return (
-    error instanceof ClientError &&
-    ['unauthenticated', 'untrusted_server', 'permission_denied'].includes(error.code)
+    error instanceof ClientError && ['unauthenticated', 'untrusted_server'].includes(error.code)
   );
 }
 

@@ -189,7 +189,9 @@ it('adds the files of a server that joins in a new zone, and refuses what could 
   await init('bank', '--server a/a1=10.0.0.1 --server a/a2=10.0.0.2 --server b/b1=10.0.0.3');
   await expect(init('bank', '--join c1=10.0.0.4')).rejects.toThrow('name its city');
   await expect(init('bank', '--join c/c1=10.0.0.4 --id 3')).rejects.toThrow('never used again');
-  await expect(init('bank', '--join c/c1=10.0.0.3')).rejects.toThrow(MisuseError);
+  await expect(init('bank', '--join c/c1=10.0.0.3')).rejects.toThrow(
+    /server 3 has the address.*--id 4/s,
+  );
   await expect(init('none', '--join c/c1=10.0.0.4')).rejects.toThrow('is not a folder');
   await init('bank', '--join c/c1=10.0.0.4');
   const { clusterId, zones } = config('bank/a1-1');

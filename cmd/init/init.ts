@@ -202,9 +202,9 @@ async function initJoiner(root: string, flags: JoinFlags & { json?: true }): Pro
   const copyJobs = existsSync(jobs)
     ? `\n3. Copy the folders in ${jobs} to their machines again, and reload Prometheus.`
     : '';
-  const leaders =
+  const leaderAdvice =
     model.isSuccessor && newZones.some(({ leaderWeight }) => leaderWeight === 0)
-      ? "\nThe leaders stay in the promoted server's city. To move them here, give --leader-weight 1 instead, and set the other city's zone to 0 with 'evenkeel zone set'."
+      ? "\nThe leaders stay in the promoted server's city. To move them here, give --leader-weight 1 in the 'zone add' above, and set the other city's zone to 0 with 'evenkeel zone set'."
       : '';
-  printOut(flags, { server: { ...row, folder }, commands }, `${text}${copyJobs}${leaders}`);
+  printOut(flags, { server: { ...row, folder }, commands }, `${text}${copyJobs}${leaderAdvice}`);
 }

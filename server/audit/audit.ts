@@ -346,9 +346,13 @@ export class Audit {
     return { ...(await this.thread.ask('knownHeads', epochs)), hasNews: this.#hasUnsealed };
   }
 
-  /** Rereads the secret file. If it is unreadable, the keys stay as they are, and `status` shows a difference. */
+  /** Rereads the secret file. If it is unusable, this logs why, keeps the keys, and `status` shows a difference. */
   async rereadKeys(): Promise<void> {
-    this.keysFingerprint = await this.thread.ask('rereadKeys', null).catch(() => 'unreadable');
+    this.keysFingerprint = await this.thread.ask('rereadKeys', null).catch((error: Error) => {
+      if (this.keysFingerprint !== 'unreadable')
+        this.#log('error', 'the audit secret file is unusable', { error: error.message });
+      return 'unreadable';
+    });
   }
 
   /**

@@ -14,12 +14,12 @@ export async function rotateAuditKeys({ office }: Life): Promise<string> {
   for (const file of files) appendFileSync(file, line);
   const retired = new Set(readFileSync(files[0]!, 'utf8').match(/^retired \d+/gm));
   const lines = retired.size + secretsIn(files[0]!).length;
-  // A try that was interrupted may have done all.
+  // An interrupted attempt may already have completed the rotation.
   await office.type('audit rotate-keys', { as: 'ann', mayRefuse: `ends with line ${lines},` });
   return '';
 }
 
-/** Later checks verify old checkpoints, backups and proofs with the policy that this leaves. */
+/** Rotates the keys and retires the old ones. Later checks verify old checkpoints, backups and proofs with the new policy. */
 export async function retireAuditKeys(life: Life): Promise<string> {
   const { office } = life;
   await rotateAuditKeys(life);

@@ -18,7 +18,7 @@ import { type Life, type LifeSetting, UNITS } from './life.ts';
 import { Model } from './model.ts';
 import { Office } from './office.ts';
 import { BUCKET, found, isUpgraded } from './servers.ts';
-import { drawStep, type LifeStep, missedStep, stepNamed } from './steps.ts';
+import { drawStep, type LifeStep, nextUntakenReleaseStep, stepNamed } from './steps.ts';
 import { engageWitness } from './witness.ts';
 
 interface Options {
@@ -81,18 +81,18 @@ async function live(root: string): Promise<void> {
   const lastDay = life.firstDay + days;
   const next = () => {
     if (given) return given[taken.length];
-    const isOver = life.model.day >= lastDay && isUpgraded(life);
-    return isOver ? missedStep(taken) : drawStep(life, taken);
+    const isLifeOver = life.model.day >= lastDay && isUpgraded(life);
+    return isLifeOver ? nextUntakenReleaseStep(taken) : drawStep(life, taken);
   };
   for (let step = next(); step !== undefined; step = next()) {
-    const [fault, isOver] = [drawFault(life, step.seconds * 1_000), new AbortController()];
+    const [fault, stepEnded] = [drawFault(life, step.seconds * 1_000), new AbortController()];
     process.stdout.write(`${clockText()} ${taken.push(step.name)}. ${step.name}`);
     life.customers.start(fail);
-    const striking = fault && strike(life, fault, isOver.signal);
+    const striking = fault && strike(life, fault, stepEnded.signal);
     const done = await step.take(life).catch((error: unknown) => {
       throw new Error(`the step failed, with the fault ${JSON.stringify(fault)}`, { cause: error });
     });
-    isOver.abort();
+    stepEnded.abort();
     const struck = await striking;
     console.log(`${done && `: ${done}`}${struck ? `, with ${struck}` : ''}`);
     await life.office.untilHealthy();
@@ -104,9 +104,9 @@ async function live(root: string): Promise<void> {
   const closed = life.model.spenders.filter(({ isClosed }) => isClosed).length;
   const { acknowledged } = life.customers;
   const count = (kind: string) => acknowledged.filter(({ what }) => what.startsWith(kind)).length;
-  const rare = `${count('the write-off')} write-offs, ${count('a recovery')} recoveries, ${count('a late credit')} late credits`;
+  const rareOrderCounts = `${count('the write-off')} write-offs, ${count('a recovery')} recoveries, ${count('a late credit')} late credits`;
   console.log(
-    `${clockText()} seed ${seed} passed: ${lived} days, ${acknowledged.length} orders, ${rare}, ${closed} accounts closed`,
+    `${clockText()} seed ${seed} passed: ${lived} days, ${acknowledged.length} orders, ${rareOrderCounts}, ${closed} accounts closed`,
   );
 }
 

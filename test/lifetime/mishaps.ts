@@ -1,4 +1,4 @@
-// What machines do to their servers, as rollbacks.md and troubleshoot.md describe it.
+// Accidents of machines: a restored snapshot (rollbacks.md), and a wrong clock at boot (troubleshoot.md).
 import { deepStrictEqual } from 'node:assert/strict';
 import { cpSync, readFileSync, rmSync, statSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -11,8 +11,8 @@ import { drawReplaceable, replaceDisk } from './servers.ts';
 
 const WAIT_MS_MAX = 180_000;
 /** Age in ms from which a restored snapshot must be detected, because peers have stored a later state. */
-const DETECTED_MS = 2_000;
-const ORDERS = 10;
+const SNAPSHOT_AGE_MS_MIN = 2_000;
+const ORDERS_TO_AWAIT = 10;
 
 /** A server comes back from a snapshot of its volume. It must refuse to run, and is replaced. */
 export async function restoreSnapshot(life: Life): Promise<string> {
@@ -24,7 +24,7 @@ export async function restoreSnapshot(life: Life): Promise<string> {
   machine.start();
   await office.untilHealthy();
   await untilBooked(life);
-  await sleep(DETECTED_MS);
+  await sleep(SNAPSHOT_AGE_MS_MIN);
   await machine.stop('SIGKILL');
   machine.loseDisk();
   cpSync(snapshot, machine.data, options);
@@ -57,7 +57,7 @@ export async function bootWithWrongClock(life: Life): Promise<string> {
   await office.untilHealthy();
   await customers.finish();
   const newest = await customers.client.lookupTransfers(
-    customers.acknowledged.slice(-ORDERS).flatMap(({ id }) => id ?? []),
+    customers.acknowledged.slice(-ORDERS_TO_AWAIT).flatMap(({ id }) => id ?? []),
   );
   const stamped = Math.max(...newest.map(({ timestamp }) => Number(timestamp / DAY_NS)));
   const open = await customers.institution.today();
@@ -67,6 +67,6 @@ export async function bootWithWrongClock(life: Life): Promise<string> {
 
 /** Waits until the customers have booked some more orders. */
 async function untilBooked({ customers: { acknowledged } }: Life): Promise<void> {
-  const wanted = acknowledged.length + ORDERS;
+  const wanted = acknowledged.length + ORDERS_TO_AWAIT;
   await until('more orders to be booked', WAIT_MS_MAX, () => acknowledged.length >= wanted);
 }

@@ -78,7 +78,7 @@ export class Model {
     this.credit(party, amount);
   }
 
-  /** Credits savings as of `valueDay`. Interest for months that are posted is paid out at once. */
+  /** Credits savings as of `valueDay`. Interest for past months is paid at once, and the rest accrues. */
   creditAsOf(savings: Savings, amount: bigint, valueDay: Day): void {
     const firstOfMonth = this.day - dayOfMonth(this.day) + 1;
     const interest = (days: number) => (amount / ROUND) * BigInt(Math.max(0, days));

@@ -149,7 +149,7 @@ async function openBank(life: Life): Promise<void> {
   await life.office.type('bank open bank.json', { as: 'rescue' });
 }
 
-/** Draws a machine that `member replace` can cure. Under an arbiter, the far one has its own procedure. */
+/** Draws a machine that `member replace` can replace. Under an arbiter, the far one has its own procedure. */
 export function drawReplaceable({ office, random, setting }: Life): Machine {
   return random.pick(office.machines.filter(({ isFar }) => !isFar || !setting.hasArbiter));
 }

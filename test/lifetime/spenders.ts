@@ -23,7 +23,8 @@ export function spendersOrder(customers: Customers): Order {
   const amount = ROUND * BigInt(random.integer(1, 99));
   if (random.chance(0.1)) return payIn(customers, random.pick(model.spenders), amount);
   const spender = random.pick(open);
-  // The last recovery leaves an odd balance, whose overdraft interest the model can't compute.
+  // The last recovery leaves a balance that is no multiple of ROUND. The model can't compute overdraft
+  // interest on it, so the spender leaves.
   if (spender.balance % ROUND !== 0n || random.chance(0.1)) return leave(customers, spender);
   if (spender.claim > 0n && random.chance(0.8))
     return (amount <= spender.balance ? recover : payIn)(customers, spender, amount);
@@ -44,7 +45,7 @@ export async function goBad(customers: Customers): Promise<void> {
   await customers.finish([setLimit(customers, spender, 0n)]);
 }
 
-/** Returns the write-offs of most overdrafts that are past due. The other customers may still pay. */
+/** Returns the write-offs of most overdrafts that are past due. The others stay past due, and may repay. */
 export function writeOffs(customers: Customers): Order[] {
   return customers.model.spenders
     .filter(({ isPastDue }) => isPastDue && customers.random.chance(0.7))
@@ -88,7 +89,7 @@ function arrive(customers: Customers): Order {
 
 function setLimit(customers: Customers, spender: Spender, wanted: bigint): Order {
   const used = -spender.balance;
-  // An account beyond its limit gets no limit above its debt.
+  // This test gives an account that is beyond its limit no limit above its debt.
   const limit = used > spender.limit && wanted > used ? used : wanted;
   const asked = { party: spender.party, limit, id: id() };
   const send = () => setOverdraft(customers.institution, asked);

@@ -97,7 +97,7 @@ export function drawStep(life: Life, taken: readonly string[]): LifeStep {
 }
 
 /** Returns a step of this release that a life has not taken yet. Every life ends with these. */
-export function missedStep(taken: readonly string[]): LifeStep | undefined {
+export function nextUntakenReleaseStep(taken: readonly string[]): LifeStep | undefined {
   return AFTER_UPGRADE.find(({ name }) => !taken.includes(name));
 }
 

@@ -235,5 +235,5 @@ test('the small proofs of a year end in Berlin say what they leave open', {
   const absent = await run('audit prove balance 12345 absent --at 2089-12-31', 1);
   expect(absent.stderr).toContain('account_not_found');
   expect(absent.stderr).not.toContain('role reader');
-  await run('audit export none --from 2089-12-31 --to 2089-01-01', 2);
+  await run('audit export none --from 2089-12-31 --to 2089-01-01', 1);
 });

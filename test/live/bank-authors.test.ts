@@ -112,7 +112,7 @@ test("a clerk's day: each booking and each look has an author, through a kill, a
 
   // Finish each server's file, as its growth would, so that it can be archived.
   await as('admin', 'access revoke-name cert:lending');
-  await expect(as('lending', 'status')).rejects.toThrow(/is revoked.*access whoami/s);
+  await expect(as('lending', 'status')).rejects.toThrow(/is revoked(?!.*bring the servers back)/s);
   await issue('backup');
   await as('admin', 'access grant cert:backup auditor');
   cluster.signal('SIGTERM');

@@ -48,7 +48,7 @@ export interface AddedCut {
    */
   readonly readers: readonly string[];
   /** The public keys that could restore the backup until this increment was added. */
-  readonly droppedReaders: readonly string[];
+  readonly droppedRecipients: readonly string[];
 }
 
 /**
@@ -66,7 +66,7 @@ export const UNIT_FILE = /^unit-([1-9]\d*)\/(?:crossings|(block|notes|erasures)-
  */
 export async function addCut(options: AddCutOptions): Promise<AddedCut> {
   const { store, ask, policy, recipients, onProgress } = options;
-  const { before, readers, droppedReaders = [] } = await lastCut(store, recipients?.keys ?? []);
+  const { before, readers, droppedRecipients = [] } = await lastCut(store, recipients?.keys ?? []);
   const files = wholeFiles(
     ask({
       clusterId: before?.cluster ?? '',
@@ -116,7 +116,7 @@ export async function addCut(options: AddCutOptions): Promise<AddedCut> {
         await cut.verifyManifest(texts.policy, policy);
         await put(path, content);
         if (recipients !== undefined) await write(INDEX_FILE, encodeIndex(cut, readers));
-        return { about, records, bytes, readers, droppedReaders };
+        return { about, records, bytes, readers, droppedRecipients };
       }
       if (path === CutFile.settings) {
         parseSettings('the new cut', content);

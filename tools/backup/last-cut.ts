@@ -17,7 +17,7 @@ export interface LastCut {
   /** The new increment's public keys (recipients) that can also decrypt all earlier increments. */
   readonly readers: readonly string[];
   /** The public keys that can decrypt the backup so far, but not the new increment. */
-  readonly droppedReaders?: readonly string[];
+  readonly droppedRecipients?: readonly string[];
 }
 
 /**
@@ -49,8 +49,8 @@ export async function lastCut(store: FileStore, recipients: readonly string[]): 
       const index = parseIndex(folder, await getFile(store, `${folder}/${INDEX_FILE}`));
       assertThere(index.files);
       const readers = commonReaders(store, index.readers, recipients);
-      const droppedReaders = index.readers.filter((key) => !readers.includes(key));
-      return { before: endOf(index), readers, droppedReaders };
+      const droppedRecipients = index.readers.filter((key) => !readers.includes(key));
+      return { before: endOf(index), readers, droppedRecipients };
     }
     const cut = await BackupCut.read(store, last);
     if (!isBase) assertThere(cut.files.keys());

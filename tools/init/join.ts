@@ -163,10 +163,10 @@ function joinerConfig({ config: model, lastId }: ServerTemplate, flags: JoinFlag
   const id = flags.id === undefined ? lastId + 1 : parseWhole('--id', flags.id, SERVER_ID_MAX, 1);
   if (id <= lastId)
     throw new MisuseError(`--id: ids are never used again, so choose an id above ${lastId}`);
-  const holder = model.servers.find((one) => one.address === address);
-  if (holder !== undefined)
+  const occupant = model.servers.find((one) => one.address === address);
+  if (occupant !== undefined)
     throw new MisuseError(
-      `--join: server ${holder.id} has the address ${address}; if you have removed it, move its folder away and add --id ${id}; after a promotion, first copy the promoted server's files into its folder`,
+      `--join: server ${occupant.id} has the address ${address}\n  if you have removed that server: move its folder away, and add --id ${id}\n  after a promotion: first copy the promoted server's files from its machine into its folder here`,
     );
   const zones = model.zones!;
   const existing = zones.find(({ name }) => name === zone);

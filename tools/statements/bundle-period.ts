@@ -2,6 +2,7 @@ import { type Day, Institution, parseDay } from '../../bank/index.ts';
 import { lastMomentOf } from '../../bank/institution/calendar.ts';
 import type { EvenkeelClient } from '../../client/index.ts';
 import type { BundlePoint, BundleRequest, BundleScope } from '../../ledger/audit/bundle/request.ts';
+import { ALL_LEDGERS } from '../../server/core/access/grant.ts';
 import { isDate } from './calendar.ts';
 import { readableIn } from './readable.ts';
 
@@ -45,7 +46,7 @@ export async function institutionOf(
   if ('account' in scope && (await readableIn(client, undefined)) !== 'none') {
     number = (await client.lookupAccounts([scope.account]))[0]?.ledger;
     // The export will report that the account does not exist.
-    if (number === undefined && (await readableIn(client, 0)) === 'all') return null;
+    if (number === undefined && (await readableIn(client, ALL_LEDGERS)) === 'all') return null;
   }
   if (number === undefined || (await readableIn(client, number)) !== 'all') {
     console.error(

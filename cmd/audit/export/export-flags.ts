@@ -15,7 +15,7 @@ import {
   type PeriodEnds,
 } from '../../../tools/statements/bundle-period.ts';
 import { isDate } from '../../../tools/statements/calendar.ts';
-import { MisuseError, misuseOnError } from '../../../tools/terminal/exit.ts';
+import { FailedError, misuseOnError } from '../../../tools/terminal/exit.ts';
 import { interruptible } from '../../../tools/terminal/interrupt.ts';
 import { addValue } from '../../../tools/terminal/parse.ts';
 import { withProgress } from '../../../tools/terminal/progress.ts';
@@ -109,7 +109,7 @@ export function flagPeriod({
     'timeNs' in end &&
     start.timeNs > end.timeNs
   )
-    throw new MisuseError(`--from ${from} is after --to ${to}`);
+    throw new FailedError(`bad_range: --from ${from} is after --to ${to}`, { code: 'bad_range' });
   return { from: start, to: end };
 }
 

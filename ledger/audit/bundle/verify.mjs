@@ -648,6 +648,9 @@ function parseProof(bytes) {
 
 // --- records, and what they do to accounts ---
 
+/** The upper half of the id of a spread account, which has a part in every unit. */
+const SPREAD_PARTY = 2n ** 64n - 2n;
+
 const ENTRY_BYTES = 176;
 const KIND = { transfer: 1, account: 2, remainder: 3, slots: 6, seal: 8, note: 11, erasure: 12 };
 /** Byte offsets of the fields in a log entry (salt and record). */
@@ -892,7 +895,7 @@ function mustBalance(groups) {
     sums.set(u32(group, 0), [pending + held - heldCredits, posted + debits - credits]);
   }
   for (const [ledger, [pending, posted]] of sums) {
-    const difference = { 'debits minus credits': posted, pending };
+    const difference = { 'debits less credits': posted, pending };
     must(pending === 0n && posted === 0n, 'unbalanced', `ledger ${ledger}`, difference);
   }
 }
@@ -988,7 +991,7 @@ function mix(value) {
  * transfer's `other` account.
  */
 function unitOf(slots, id, other) {
-  const isSpread = (one) => big(one, 8, 2) === 2n ** 64n - 2n;
+  const isSpread = (one) => big(one, 8, 2) === SPREAD_PARTY;
   const home = isSpread(id) && !isSpread(other) ? other : id;
   const at = big(home, 8, 2) === 0n ? 0 : 8;
   return u16(slots, (mix(u32(home, at + 4) ^ mix(u32(home, at))) >>> 22) * 2);
@@ -1000,7 +1003,7 @@ function unitOf(slots, id, other) {
  */
 function mustLiveIn(unit, states, slots) {
   for (const state of states) {
-    const isOfAll = big(state, 8, 2) >= 2n ** 64n - 2n;
+    const isOfAll = big(state, 8, 2) >= SPREAD_PARTY;
     const id = state.subarray(0, 16);
     must(isOfAll || unitOf(slots, id, id) === unit, 'account_elsewhere', shown(idOf(state)));
   }
@@ -2082,7 +2085,7 @@ async function checkUnits(claims, logs, { scope, units, fromEpoch, toEpoch }, { 
   const cuts = await claims.check('epochs', 'cut', async () => {
     const to = await readCut(logs.get('epochs'), 'epoch-to', toEpoch);
     const from = fromEpoch === 0 ? [] : await readCut(logs.get('epochs'), 'epoch-from', fromEpoch);
-    const isSpread = BigInt(scope.account ?? 0) >> 64n === 2n ** 64n - 2n;
+    const isSpread = BigInt(scope.account ?? 0) >> 64n === SPREAD_PARTY;
     const isOfOne = ['account', 'balance'].includes(scope.kind) && !isSpread;
     must(
       units.length === (isOfOne ? 1 : to.length),
@@ -2124,10 +2127,10 @@ async function checkUnits(claims, logs, { scope, units, fromEpoch, toEpoch }, { 
   const canMatch = scope.kind === 'all' || (hasRecords(scope) && inScope.length > 1);
   const unmatched = await UnmatchedLegs.of(canMatch ? inScope : []);
   if (!isOfAll) return unmatched;
-  const empty =
+  const emptyLedgerWarning =
     'this ledger has no accounts; a bank has a ledger of its own, apart from its currency';
   if (scope.kind === 'ledger' && contents.every((totals) => totals.length === 0))
-    claims.warn(`ledger ${scope.ledger}`, 'ledger_empty', empty);
+    claims.warn(`ledger ${scope.ledger}`, 'ledger_empty', emptyLedgerWarning);
   if (scope.kind === 'trial-balance')
     for (const { ledger, code, debits, credits } of sealedByCode(inScope).filter(
       (one) => one.code !== null,
@@ -2180,9 +2183,9 @@ async function checkTransfer(log, id) {
   must(isIt && String(big(entry, AT.id, 4)) === id, 'record_foreign', log.folder);
   for (const { seal } of log.sealsBefore(index)) mustFollowSeal(entry, seal);
   const text = `${transferText(entry)}; log entry ${index}${log.after(',', index)}`;
-  const zero =
+  const zeroAmountWarning =
     "this transfer of 0 may begin an order of the bank, whose money other transfers move; ask for the customer's statement";
-  if (isControlRecord(entry)) log.claims.warn(log.folder, 'amount_zero', zero);
+  if (isControlRecord(entry)) log.claims.warn(log.folder, 'amount_zero', zeroAmountWarning);
   return [text, entry];
 }
 
@@ -2999,8 +3002,7 @@ const BANK = {
 /** Whether the account id at `at` has one of the two tags of the bank's ids. */
 const hasBankTag = (bytes, at) => [0xba4b, 0xba4c].includes(u16(bytes, at + 2));
 /** Whether the id at `at` is of an institution's own account, which is spread over all units. */
-const isOwnAccount = (bytes, at) =>
-  hasBankTag(bytes, at) && big(bytes, at + 8, 2) === 2n ** 64n - 2n;
+const isOwnAccount = (bytes, at) => hasBankTag(bytes, at) && big(bytes, at + 8, 2) === SPREAD_PARTY;
 /** Whether the transfer has an id that the bank derives for this business day. */
 const isOfDay = (entry, day) => big(entry, AT.id, 4) >> 80n === BigInt(day * DAY_MS);
 
@@ -3073,12 +3075,14 @@ class Period {
   days = new BusinessDays();
   /** By `ledger/unit`: the period is the times above `after`, up to and including `until`. */
   bounds = new Map();
+  /** By ledger: the earliest time of a transfer in the records. A period that starts before it has no opening balances. */
+  #firstTransferTimes = new Map();
 
   /** Reads the period from verified units. Fails unless their records cover it. */
   static async of(claims, logs, { scope }, { from, to }) {
     const period = Object.assign(new Period(), { claims, from, to });
     for (const log of scope.kind === 'account' ? [] : logs)
-      await eachRecord(log, (entry) => period.days.add(entry));
+      await eachRecord(log, (entry) => period.#add(entry));
     for (const log of logs) {
       const hasDays = new Map();
       for (const state of cut(await log.read('states-to.bin'), STATE_BYTES)) {
@@ -3090,6 +3094,13 @@ class Period {
       for (const [ledger, isInstitution] of hasDays) period.#bound(log, ledger, isInstitution);
     }
     return period;
+  }
+
+  #add(entry) {
+    this.days.add(entry);
+    if (entry[AT.kind] !== KIND.transfer) return;
+    const [ledger, time] = [u32(entry, AT.ledger), big(entry, AT.time, 2)];
+    if (!(this.#firstTransferTimes.get(ledger) <= time)) this.#firstTransferTimes.set(ledger, time);
   }
 
   includes({ entry, unit, time }) {
@@ -3123,11 +3134,15 @@ class Period {
       return cutOff ?? midnight;
     };
     let [after, until] = [sealFrom?.lastRow ?? -1n, sealTo.timestamp];
-    // An institution's first business day includes everything that was booked before it.
+    // The day before an institution's first has no close, so don't warn of that.
     const startsAtFirstBusinessDay =
       sealFrom === null && this.days.dayOf(ledger, unit, 0n) >= from?.day;
-    if (from !== undefined && !startsAtFirstBusinessDay)
-      after = from.day === undefined ? from.first - 1n : endOf(from.day - 1, isInstitution);
+    if (from !== undefined)
+      after =
+        from.day === undefined
+          ? from.first - 1n
+          : endOf(from.day - 1, isInstitution && !startsAtFirstBusinessDay);
+    if (startsAtFirstBusinessDay && after < this.#firstTransferTimes.get(ledger)) after = -1n;
     if (to !== undefined) until = to.day === undefined ? to.last : endOf(to.day, isInstitution);
     const isClosed = this.days.endOf(ledger, unit, to?.day) !== undefined;
     if (isClosed && (this.days.lastWorkedDay.get(ledger) ?? 0) < to.day)
@@ -3416,7 +3431,7 @@ class WorkingPapers {
       if (code !== null)
         yield {
           ...this.#accountCells('', id),
-          party: id >> 64n === 2n ** 64n - 2n ? '' : idCell(id >> 64n),
+          party: id >> 64n === SPREAD_PARTY ? '' : idCell(id >> 64n),
           ...this.#ledgerCells(ledger),
           code,
           ...this.#balanceCells(sums),
@@ -3625,7 +3640,9 @@ export async function verifyBundle(bundle, options = {}) {
   };
   const isWhole = await claims.check('bundle', 'files', async () => {
     const manifest = await readText(files, 'MANIFEST');
-    const isResaved = manifest[0] === 0xef || manifest.includes(13);
+    const isResaved = /^\ufeff|\r/.test(
+      new TextDecoder('utf-8', { ignoreBOM: true }).decode(manifest),
+    );
     must(!isResaved, 'file_changed', 'MANIFEST has Windows line endings or a byte order mark');
     await checkFiles(files, parseNote(manifest));
     return [`${files.sizes.size} files match the signed manifest`];
@@ -4080,7 +4097,7 @@ export const OPTIONS = {
 };
 
 /** The placeholders of arguments that name the auditor's own files, which must lie outside the bundle. */
-const OWN_FILES = ['file', 'checkpoint'];
+const AUDITOR_FILE_PLACEHOLDERS = ['file', 'checkpoint'];
 
 /** Returns the lines that --help prints. */
 function helpLines() {
@@ -4140,7 +4157,7 @@ async function readOptions(args) {
       throw new Error(`${flag} is not an option; --help lists the options`);
     const { value: what, parse = (text) => text, isRepeatable } = OPTIONS[flag];
     if (what !== undefined && args[++i] === undefined) throw new Error(`${flag} needs a ${what}`);
-    if (OWN_FILES.includes(what)) files.push(args[i]);
+    if (AUDITOR_FILE_PLACEHOLDERS.includes(what)) files.push(args[i]);
     const name = flag.slice(2).replace(/-(.)/, (_, letter) => letter.toUpperCase());
     const value = what === undefined ? true : await parseArgument(flag, parse, args[i]);
     options[name] = isRepeatable ? [...options[name], value] : value;

@@ -463,12 +463,12 @@ const SCENES: Readonly<Record<string, readonly Scene[]>> = {
             ],
           ],
   })),
-  EvenkeelBackupMissing: ['1d', '2d'].map((at) => ({
+  EvenkeelBackupMissing: ['2h', '4h'].map((at) => ({
     what: `no backup for ${at}`,
     series: { [`evenkeel_last_backup_timestamp_seconds{${a}}`]: '0' },
     interval: '1h',
     at,
-    sounds: at === '1d' ? [] : [[{ ...JOB, ...TICKET }, 'evenkeel  has never been backed up']],
+    sounds: at === '2h' ? [] : [[{ ...JOB, ...TICKET }, 'evenkeel  has never been backed up']],
   })),
   EvenkeelBackupOverdue: ['154800', '165600'].map((newest) => ({
     what: `a backup at second ${newest}, of which one server knows`,

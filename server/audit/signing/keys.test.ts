@@ -53,5 +53,10 @@ it('a secret file continues another only with the same first secret and salts', 
     keysOf(SECRETS.join('\n')),
     keysOf([...salts, SECRETS[1]].join('\n')),
   ];
-  expect(files.map((keys) => keys.continues(first, CLUSTER))).toEqual([true, true, false, false]);
+  expect(files.map((keys) => keys.hasSameFirstKeyAndSalts(first, CLUSTER))).toEqual([
+    true,
+    true,
+    false,
+    false,
+  ]);
 });

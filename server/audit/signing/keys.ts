@@ -133,7 +133,7 @@ export class AuditKeys {
   }
 
   /** Whether these keys fit the logs that were made with `older`: the first key and the salts are the same. */
-  continues(older: AuditKeys, clusterId: string): boolean {
+  hasSameFirstKeyAndSalts(older: AuditKeys, clusterId: string): boolean {
     const origin = originOf(clusterId, 1);
     return (
       this.verifierKey(origin, 0) === older.verifierKey(origin, 0) &&

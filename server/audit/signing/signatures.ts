@@ -141,7 +141,7 @@ export class Signatures {
     const { retiredGenerations } = this.#keys;
     const { clusterId, secretFile } = this.#signer;
     const keys = AuditKeys.read(secretFile);
-    if (!keys.continues(this.#keys, clusterId)) {
+    if (!keys.hasSameFirstKeyAndSalts(this.#keys, clusterId)) {
       const text = `${secretFile} was replaced by a file with another first secret or other salts, perhaps that of a former cluster; put the previous file back before this server restarts`;
       throw new EvenkeelError('other_secret', `other_secret: ${text}`);
     }
