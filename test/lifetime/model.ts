@@ -55,6 +55,8 @@ export class Model {
   today = { income: 0n, expenses: 0n };
   /** The balance sheet of the last closed day. */
   sheet = { assets: 0n, liabilities: 0n };
+  /** This month's interest on late credits to savings. The reports have it only once it is posted (month-end.md). */
+  #unpostedLateInterest = 0n;
   cash = 0n;
   /** This day is open. */
   day: Day;
@@ -87,7 +89,8 @@ export class Model {
     savings.principal += amount;
     savings.interest += all - posted;
     this.credit(savings.party, posted);
-    this.today.expenses += all;
+    this.today.expenses += posted;
+    this.#unpostedLateInterest += all - posted;
   }
 
   closeDay(): void {
@@ -102,7 +105,7 @@ export class Model {
     const balances = [...this.currents.values()].reduce((sum, { balance }) => sum + balance, 0n);
     this.sheet = {
       assets: this.cash + totalOf(this.lines) + totalOf(this.loans),
-      liabilities: balances + totalOf(this.savings),
+      liabilities: balances + totalOf(this.savings) - this.#unpostedLateInterest,
     };
     for (const spender of this.spenders) {
       const used = spender.balance < 0n ? -spender.balance : 0n;
@@ -120,6 +123,8 @@ export class Model {
       loan.interest = 0n;
     }
     if (dayOfMonth(this.day) !== 1) return;
+    this.today.expenses += this.#unpostedLateInterest;
+    this.#unpostedLateInterest = 0n;
     for (const savings of this.savings) {
       this.credit(savings.party, savings.interest);
       savings.interest = 0n;
