@@ -220,7 +220,7 @@ describe('a server refuses a data folder, and changes nothing in it', () => {
     const wiped = start({ ...config, dataDir: join(root, 'new') });
     expect((await wiped.ended).code).toBe(1);
     expect(wiped.stderr).toContain('disk_replaced');
-    expect(wiped.stderr).toContain('add the server under a new id');
+    expect(wiped.stderr).toContain('to add it under a new id');
     expect(wiped.stderr).not.toMatch(/\\n\s+at /);
     expect(wiped.stdout).toBe('');
   });
