@@ -47,7 +47,10 @@ test(
 );
 
 test.each([
-  [['failed-sync'], /failed-sync can't be run on real processes: .* cannot be made to fail by a drill/],
+  [
+    ['failed-sync'],
+    /failed-sync can't be run on real processes: .* cannot be made to fail by a drill/,
+  ],
   [['day-on-two-zones', '--duration', '10s'], /it takes 24 hours/],
   [['zone-loss', '--duration', '2h'], /it would take 120 minutes; at most 60/],
   [['arbiter-far-city-lost'], /needs a bucket: give --arbiter/],

@@ -2,9 +2,11 @@ import { type Day, Institution, parseDay } from '../../bank/index.ts';
 import { lastMomentOf } from '../../bank/institution/calendar.ts';
 import type { EvenkeelClient } from '../../client/index.ts';
 import type { BundlePoint, BundleRequest, BundleScope } from '../../ledger/audit/bundle/request.ts';
-import { ALL_LEDGERS } from '../../server/core/access/grant.ts';
 import { isDate } from './calendar.ts';
 import { readableIn } from './readable.ts';
+
+/** The ledger number that stands for all ledgers in a grant. */
+const ALL_LEDGERS = 0;
 
 export type PeriodEnds = Partial<Pick<BundleRequest, 'from' | 'to'>>;
 

@@ -73,7 +73,9 @@ describe('a bundle', () => {
   it('of a balance names its ledger, because currency names are not proved', async () => {
     const files = filesOf(logs, { scope: { kind: 'balance', account: 4n } });
     const { claims } = await verifyBundle(inMemory(files), { policy });
-    expect(claims.at(-2)!.text).toMatch(/^account 4 in ledger 2 at .*: 1 postings since it was opened, debits 7, /);
+    expect(claims.at(-2)!.text).toMatch(
+      /^account 4 in ledger 2 at .*: 1 postings since it was opened, debits 7, /,
+    );
   });
 
   it.each([

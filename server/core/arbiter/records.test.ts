@@ -76,7 +76,7 @@ describe("the arbiter's records", () => {
     (text) => {
       const { bucket, claim } = setUp([BOTH]);
       for (const name of bucket.objects.keys()) bucket.objects.set(name, text);
-      expect(claim(true)).toMatchObject({ message: expect.stringContaining('is no record') });
+      expect(claim(true)).toMatchObject({ message: expect.stringContaining('is not a record') });
     },
   );
 });
