@@ -37,6 +37,8 @@ writeAtomically(DIGESTS_FILE, JSON.stringify(digests));
 async function bundle(entry: URL): Promise<string> {
   const build = await rolldown({
     input: fileURLToPath(entry),
+    // The comments that name each module's file are relative to this, wherever the server starts.
+    cwd: fileURLToPath(new URL('..', SERVER_BUNDLE)),
     platform: 'node',
     external: (name) => !name.startsWith('.') && !isAbsolute(name),
     transform: { define: { IN_SERVER_BUNDLE: 'true' } },

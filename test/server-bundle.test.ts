@@ -20,6 +20,8 @@ it('a checkout runs its server from a bundle, and never from one of other source
 
   edit('first');
   expect(start()).toBe(`first ${bundle}\n`);
+  // The server was started outside its checkout.
+  expect(readFileSync(bundle, 'utf8')).toMatch(/^\/\/ cmd\/servers\/server\.ts$/m);
   const { ino } = statSync(bundle);
   expect(start()).toBe(`first ${bundle}\n`);
   expect(statSync(bundle).ino).toBe(ino);
