@@ -50,11 +50,11 @@ function otherUnit(): Files {
 const BAD: Readonly<Record<string, readonly [Files, ...string[]]>> = {
   'without a manifest': [without('MANIFEST'), 'file_missing'],
   'with CRLF in its manifest': [
-    withFile(files, 'MANIFEST', (bytes) => Buffer.from(`${bytes}`.replaceAll('\n', '\r\n'))),
+    withFile(files, 'MANIFEST', (bytes) => Buffer.from(bytes.toString().replaceAll('\n', '\r\n'))),
     'file_changed',
   ],
   'with a byte order mark before its manifest': [
-    withFile(files, 'MANIFEST', (bytes) => Buffer.from(`\ufeff${bytes}`)),
+    withFile(files, 'MANIFEST', (bytes) => Buffer.from(`\ufeff${bytes.toString()}`)),
     'file_changed',
   ],
   'with half a manifest': [
