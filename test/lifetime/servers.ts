@@ -149,7 +149,7 @@ async function openBank(life: Life): Promise<void> {
   await life.office.type('bank open bank.json', { as: 'rescue' });
 }
 
-/** Draws a machine that `member replace` can replace. Under an arbiter, the far one has its own procedure. */
+/** Draws a machine for `member replace`. With an arbiter, the far server is left out, because it has its own procedure. */
 export function drawReplaceable({ office, random, setting }: Life): Machine {
   return random.pick(office.machines.filter(({ isFar }) => !isFar || !setting.hasArbiter));
 }

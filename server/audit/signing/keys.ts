@@ -132,7 +132,7 @@ export class AuditKeys {
     return [this.retiredGenerations, ...publicKeys].join();
   }
 
-  /** Whether these keys fit the logs that were made with `older`: the first key and the salts are the same. */
+  /** Whether these keys can open the logs that were made with `older`. Compares the first key and the salt of unit 1. */
   hasSameFirstKeyAndSalts(older: AuditKeys, clusterId: string): boolean {
     const origin = originOf(clusterId, 1);
     return (
