@@ -18,11 +18,19 @@ const ELSEWHERE = ['**/node_modules/**', 'test/live/**', 'test/install/**', 'tes
 
 /** Tests that take too long for `.ci/run`, and that only `.ci/long` runs. */
 const LONG = [
+  'cmd/drill/user-cluster.test.ts',
+  'server/api/access/{administration,authority,caller}.test.ts',
   'server/api/metrics/rules.test.ts',
+  'server/api/services/fuzz.test.ts',
+  'server/core/codec/fuzz.test.ts',
+  'server/books/{storage/reads,storage/storage-thread,verify/damage,write/prune}.test.ts',
   'server/books/{snapshot/crash,snapshot/runs,file/checksums/pages,storage/books,storage/crash,upgrade/convert,upgrade/damage,verify/flips}.test.ts',
-  'sim/scenarios/{consistent-reads,copy-loss,log-damage,members,repair}.test.ts',
+  'sim/{books/books,capacity/probe,plan/apply/injector,run/run-plan,run/swarm}.test.ts',
+  'sim/scenarios/{catch-up,consistent-reads,copy-loss,disk-full,horizons,layout-changes,members,promotion,reads,repair}.test.ts',
+  'sim/scenarios/{log-cuts,log-damage,log-pages,rollbacks,settled-cuts,spare-units,stale-watches,unhealthy-server,zone-cuts}.test.ts',
   'server/audit/{damage,export/dishonest-bank}.test.ts',
-  'test/{backup,backup-access-log,backup-erasure,bank-lives,bank-neighbour,bank-overdrafts,bank-salvage,salvage}.test.ts',
+  'test/{backup,backup-access-log,backup-erasure,backup-horizon,dishonest-clusters,random-bundles,salvage}.test.ts',
+  'test/bank-{archived,deposits,lives,mishaps,neighbour,orders,overdrafts,reserved,rights,salvage,servers,terms}.test.ts',
   'test/bank-{bad-overdrafts,imports,round-trip,value-dates,closing,instalments,late,overdrawn,servicing,strays,term-deposits,twins}.test.ts',
 ];
 
@@ -39,19 +47,17 @@ const SLOW = [
   'scripts/*.test.ts',
   'tools/backup/store/s3-store.test.ts',
   'tools/doctor/*.test.ts',
-  'test/{backup-horizon,bank*,client-*,long,old-books,server-bundle}.test.ts',
+  'test/{bank*,client-*,long,old-books,server-bundle}.test.ts',
   'test/docs/client-page.test.ts',
   'test/mutants/*.test.ts',
   // Whole simulated clusters.
   'sim/{books,load,plan,regressions,run,scenarios}/**/*.test.ts',
-  'sim/{capacity/probe,world/served-gateway}.test.ts',
-  'cmd/drill/{report,user-cluster}.test.ts',
+  'sim/world/served-gateway.test.ts',
+  'cmd/drill/report.test.ts',
   'test/envelopes.test.ts',
   // Very many cases.
   'consensus/quorum-exhaustive.test.ts',
   'ledger/audit/published-proofs.test.ts',
-  'server/core/codec/fuzz.test.ts',
-  'test/{dishonest-clusters,random-bundles}.test.ts',
   'tools/migrate/generate/*.test.ts',
 ];
 

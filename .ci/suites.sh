@@ -72,11 +72,12 @@ link_programs() {
 
 outputs=$(mktemp -d)
 trap 'rm -rf "$outputs"' EXIT
-passed=0 failed=0 summary=() running=''
+passed=0 failed=0 summary=() running='' background=''
 
 # timeout gives a suite a process group of its own, which the terminal's Ctrl-C does not reach.
 stop() {
-  [[ -z $running ]] || { kill -TERM "$running"; wait "$running"; }
+  local pid
+  for pid in $running $background; do kill -TERM "$pid" 2>/dev/null; wait "$pid"; done
   exit "$1"
 }
 trap 'stop 130' INT
@@ -109,6 +110,29 @@ suite() {
   return $code
 }
 
+# in_background FUNCTION: runs the function's suites at the lowest priority, on the CPU time that the
+# caller's next suites leave idle. `finish` waits for them, and prints their output.
+in_background() {
+  (
+    trap 'stop 143' TERM
+    renice -n 19 -p $BASHPID >/dev/null
+    passed=0 failed=0 summary=()
+    "$1"
+    printf '%s\n' "$passed" "$failed" "${summary[@]}" >"$outputs/.background-results"
+  ) >"$outputs/.background-output" 2>&1 &
+  background=$!
+}
+
+# Waits for the suites in the background, and adds their results to the summary.
+join_background() {
+  local results=(0 1 'FAIL background (killed before its suites had ended)')
+  wait "$background" && mapfile -t results <"$outputs/.background-results"
+  background=''
+  cat "$outputs/.background-output"
+  passed=$((passed + results[0])) failed=$((failed + results[1]))
+  summary+=("${results[@]:2}")
+}
+
 readonly REPEATED_LINES=60 FAILURE_LINES=24
 # Picks from vitest's output each failed test, with the first and last lines of its error. An error
 # that quotes a command's output has the cause in its last lines, just before the stack.
@@ -122,6 +146,7 @@ readonly ERROR_ENDS='
 # is "N passed, N failed", counting suites.
 finish() {
   local output
+  [[ -z $background ]] || join_background
   for output in "$outputs"/*; do
     [[ -f $output ]] || continue
     echo "=== the end of ${output##*/} once more"

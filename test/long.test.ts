@@ -100,3 +100,37 @@ test('a suite ends with a run that is killed', async () => {
   long.kill('SIGKILL');
   await appears('ended');
 });
+
+/** Runs a script that has the functions of `.ci/suites.sh`, and returns its exit code and summary. */
+function runSuites(script: string) {
+  const { cwd, env } = checkout();
+  const { status, stdout } = spawnSync('bash', ['-uc', `source .ci/suites.sh; ${script}; finish`], {
+    cwd,
+    env,
+    encoding: 'utf8',
+  });
+  const summary = stdout.slice(stdout.indexOf('s in all\n')).trim().split('\n').slice(1);
+  return { status, stdout, summary: summary.map((line) => line.replace(/ \(.*/, '')) };
+}
+
+test('suites in the background run beside the next suite, and their failure fails the run', () => {
+  const { status, stdout, summary } = runSuites(`suite first true
+    some() { suite waits 'until test -e go; do sleep 0.1; done'; suite fails 'expr 6 + 36; false'; }
+    in_background some
+    suite last 'touch go'`);
+  expect(summary).toEqual([
+    'PASS first',
+    'PASS last',
+    'PASS waits',
+    'FAIL fails',
+    '3 passed, 1 failed',
+  ]);
+  expect(stdout).toContain('=== the end of fails once more\n42\n');
+  expect(status).toBe(1);
+});
+
+test('a background that is killed fails the run', () => {
+  const { status, summary } = runSuites('some() { kill -9 $BASHPID; }; in_background some');
+  expect(summary).toEqual(['FAIL background', '0 passed, 1 failed']);
+  expect(status).toBe(1);
+});
