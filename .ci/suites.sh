@@ -86,6 +86,8 @@ trap 'stop 143' TERM HUP
 # suite NAME COMMAND: runs one suite. The output of one that fails stays in $outputs/NAME.
 suite() {
   local name=$1 command=$2 start=$SECONDS code line
+  # A background subshell outlives a script that got SIGKILL, and must start no further suite.
+  kill -0 $$ 2>/dev/null || exit 137
   echo "=== $name: $command"
   exec 3> >(tee "$outputs/$name")
   local tee=$!
@@ -125,6 +127,7 @@ in_background() {
 
 # Waits for the suites in the background, and adds their results to the summary.
 join_background() {
+  # The numbers of passed and of failed suites, then their lines. This default stays if the background was killed.
   local results=(0 1 'FAIL background (killed before its suites had ended)')
   wait "$background" && mapfile -t results <"$outputs/.background-results"
   background=''
