@@ -12,8 +12,8 @@ export async function rotateAuditKeys({ office }: Life): Promise<string> {
   const line = `${randomBytes(32).toString('hex')}\n`;
   const files = secretFilesOf(office);
   for (const file of files) appendFileSync(file, line);
-  const retired = new Set(readFileSync(files[0]!, 'utf8').match(/^retired \d+/gm));
-  const lines = retired.size + secretsIn(files[0]!).length;
+  const retiredMarkers = new Set(readFileSync(files[0]!, 'utf8').match(/^retired \d+/gm));
+  const lines = retiredMarkers.size + secretsIn(files[0]!).length;
   // An interrupted attempt may already have completed the rotation.
   await office.type('audit rotate-keys', { as: 'ann', mayRefuse: `ends with line ${lines},` });
   return '';

@@ -11,7 +11,7 @@ import type { Life } from './life.ts';
 import { STORE } from './office.ts';
 import { LEDGER } from './orders.ts';
 import { BUCKET } from './servers.ts';
-import { coverInterest, goBad, writeOffs } from './spenders.ts';
+import { coverInterest, makeOverdraftGoBad, writeOffs } from './spenders.ts';
 
 export const DAYS_MAX = 100;
 /** A horizon must be this far back. */
@@ -23,7 +23,7 @@ export async function closeDays(life: Life): Promise<string> {
   const { office, customers, model, random, onFailure } = life;
   const days = random.pick([9, 40, 70, DAYS_MAX, DAYS_MAX]);
   await customers.finish();
-  await goBad(customers);
+  await makeOverdraftGoBad(customers);
   customers.paysOnly = true;
   customers.start(onFailure);
   // A late runner corrects interest on the day on which it runs. Reports have that day once it is closed too.

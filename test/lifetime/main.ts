@@ -82,7 +82,7 @@ async function live(root: string): Promise<void> {
   const next = () => {
     if (given) return given[taken.length];
     const isLifeOver = life.model.day >= lastDay && isUpgraded(life);
-    return isLifeOver ? nextUntakenReleaseStep(taken) : drawStep(life, taken);
+    return isLifeOver ? nextUntakenReleaseStep(life, taken) : drawStep(life, taken);
   };
   for (let step = next(); step !== undefined; step = next()) {
     const [fault, stepEnded] = [drawFault(life, step.seconds * 1_000), new AbortController()];

@@ -10,7 +10,7 @@ import type { Life } from './life.ts';
 import { drawReplaceable, replaceDisk } from './servers.ts';
 
 const WAIT_MS_MAX = 180_000;
-/** Age in ms from which a restored snapshot must be detected, because peers have stored a later state. */
+/** Time in ms to wait after a snapshot, so that peers have recorded a later log position and detect its restore. */
 const SNAPSHOT_AGE_MS_MIN = 2_000;
 const ORDERS_TO_AWAIT = 10;
 

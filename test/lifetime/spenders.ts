@@ -34,7 +34,7 @@ export function spendersOrder(customers: Customers): Order {
 }
 
 /** A spender uses a whole new limit, which the bank then ends, so that the overdraft goes bad. */
-export async function goBad(customers: Customers): Promise<void> {
+export async function makeOverdraftGoBad(customers: Customers): Promise<void> {
   const spender = customers.model.spenders.find(
     ({ isClosed, claim, balance, limit }) =>
       !isClosed && claim === 0n && balance + limit >= 0n && balance % ROUND === 0n,
@@ -89,7 +89,7 @@ function arrive(customers: Customers): Order {
 
 function setLimit(customers: Customers, spender: Spender, wanted: bigint): Order {
   const used = -spender.balance;
-  // This test gives an account that is beyond its limit no limit above its debt.
+  // If the account is beyond its limit, cap the new limit at its debt: the bank refuses more while it is past due.
   const limit = used > spender.limit && wanted > used ? used : wanted;
   const asked = { party: spender.party, limit, id: id() };
   const send = () => setOverdraft(customers.institution, asked);

@@ -88,8 +88,11 @@ const STEPS: readonly LifeStep[] = [
   rare('restore', restore, 30),
 ];
 
+const isRenewalDue = ({ model, certifiedOn }: Life): boolean =>
+  model.day + DAYS_MAX >= certifiedOn + CERTIFICATE_DAYS;
+
 export function drawStep(life: Life, taken: readonly string[]): LifeStep {
-  if (life.model.day + DAYS_MAX >= life.certifiedOn + CERTIFICATE_DAYS) return RENEWING;
+  if (isRenewalDue(life)) return RENEWING;
   const lots = STEPS.flatMap((step) =>
     Array<LifeStep>(Math.round(10 * step.weight(life, taken))).fill(step),
   );
@@ -97,8 +100,10 @@ export function drawStep(life: Life, taken: readonly string[]): LifeStep {
 }
 
 /** Returns a step of this release that a life has not taken yet. Every life ends with these. */
-export function nextUntakenReleaseStep(taken: readonly string[]): LifeStep | undefined {
-  return AFTER_UPGRADE.find(({ name }) => !taken.includes(name));
+export function nextUntakenReleaseStep(life: Life, taken: readonly string[]): LifeStep | undefined {
+  const step = AFTER_UPGRADE.find(({ name }) => !taken.includes(name));
+  // A clock that is set ahead must not pass the certificates' expiry.
+  return step && isRenewalDue(life) ? RENEWING : step;
 }
 
 export function stepNamed(name: string): LifeStep {
