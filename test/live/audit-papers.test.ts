@@ -178,9 +178,8 @@ test('the papers name the currency of a ledger with a name of its own', async ()
   expect(table('papers/accounts')).toMatchObject([{ currency_unverified: 'CHF' }]);
 });
 
-test('the small proofs of a year end in Berlin say what they leave open', {
-  timeout: 300_000,
-}, async () => {
+/** Opens a bank whose first day is 2089-12-31, and a credit line, at `time`. */
+async function openBankIn(timeZone: string, time: string) {
   const root = tempFolder(onTestFinished);
   const up = new Command(onTestFinished, 'up --single --temporary --port 0 --json'.split(' '));
   await up.says('stdout', /}\n/, 90_000);
@@ -191,15 +190,22 @@ test('the small proofs of a year end in Berlin say what they leave open', {
   const verify = async (line: string, code = 0) =>
     (await run(`audit verify ${line} --policy policy.txt`, code)).stdout;
 
-  await moveTo('2089-12-31T10:00:00Z');
+  await moveTo(time);
   const terms = [{ product: 1, from: '2089-12-31', rate: '3%', dayCount: 'ACT/360' }];
-  const bank = { name: 'mini', ledger: 7001, scale: 2, currency: 'EUR', timeZone: 'Europe/Berlin' };
+  const bank = { name: 'mini', ledger: 7001, scale: 2, currency: 'EUR', timeZone };
   writeFileSync(
     join(root, 'bank.json'),
     JSON.stringify({ ...bank, firstDay: '2089-12-31', terms }),
   );
   await run('bank open bank.json');
   await run('loan open 7 --product 1 --limit 5,000');
+  return { run, table, verify, moveTo };
+}
+
+test('the small proofs of a year end in Berlin say what they leave open', {
+  timeout: 300_000,
+}, async () => {
+  const { run, table, verify, moveTo } = await openBankIn('Europe/Berlin', '2089-12-31T10:00:00Z');
   await run('loan draw 7 1,000');
   await run('loan repay 7 100 --id 1003');
   // It is the new year in Berlin, but not yet in UTC.
@@ -236,4 +242,21 @@ test('the small proofs of a year end in Berlin say what they leave open', {
   expect(absent.stderr).toContain('account_not_found');
   expect(absent.stderr).not.toContain('role reader');
   await run('audit export none --from 2089-12-31 --to 2089-01-01', 1);
+});
+
+test('the papers warn if they take the morning of a first day in Shanghai for opening balances', async () => {
+  const { run, table, verify, moveTo } = await openBankIn('Asia/Shanghai', '2089-12-30T20:00:00Z');
+  await run('loan draw 7 1,000');
+  await moveTo('2090-01-01T01:00:00Z');
+  await run('day close 2089-12-31');
+  await run('audit export books');
+  expect(await verify('books --from 2089-12-31 --to 2089-12-31 --csv day')).toContain(
+    '[day_in_utc]',
+  );
+  expect(await verify('books --from 2089-01-01 --to 2089-12-31 --csv year')).not.toContain(
+    '[day_in_utc]',
+  );
+  expect(table('year/accounts').filter(({ code }) => code === '1110')).toMatchObject([
+    { opening: '0.00', closing: '1000.00' },
+  ]);
 });

@@ -3100,7 +3100,8 @@ class Period {
     this.days.add(entry);
     if (entry[AT.kind] !== KIND.transfer) return;
     const [ledger, time] = [u32(entry, AT.ledger), big(entry, AT.time, 2)];
-    if (!(this.#firstTransferTimes.get(ledger) <= time)) this.#firstTransferTimes.set(ledger, time);
+    const first = this.#firstTransferTimes.get(ledger);
+    if (first === undefined || time < first) this.#firstTransferTimes.set(ledger, time);
   }
 
   includes({ entry, unit, time }) {
@@ -3134,15 +3135,14 @@ class Period {
       return cutOff ?? midnight;
     };
     let [after, until] = [sealFrom?.lastRow ?? -1n, sealTo.timestamp];
-    // The day before an institution's first has no close, so don't warn of that.
-    const startsAtFirstBusinessDay =
-      sealFrom === null && this.days.dayOf(ledger, unit, 0n) >= from?.day;
-    if (from !== undefined)
-      after =
-        from.day === undefined
-          ? from.first - 1n
-          : endOf(from.day - 1, isInstitution && !startsAtFirstBusinessDay);
-    if (startsAtFirstBusinessDay && after < this.#firstTransferTimes.get(ledger)) after = -1n;
+    // If no business day and no transfer precedes the period, it starts at the beginning of the
+    // books, and needs no close of the day before.
+    const startsAtBeginning =
+      sealFrom === null &&
+      this.days.dayOf(ledger, unit, 0n) >= from?.day &&
+      startOfDay(from.day) <= (this.#firstTransferTimes.get(ledger) ?? Infinity);
+    if (from !== undefined && !startsAtBeginning)
+      after = from.day === undefined ? from.first - 1n : endOf(from.day - 1, isInstitution);
     if (to !== undefined) until = to.day === undefined ? to.last : endOf(to.day, isInstitution);
     const isClosed = this.days.endOf(ledger, unit, to?.day) !== undefined;
     if (isClosed && (this.days.lastWorkedDay.get(ledger) ?? 0) < to.day)
@@ -4219,7 +4219,7 @@ export async function main(
   const print = (line) => printLine(printable(line));
   if (args.includes('--help') || args.includes('-h')) {
     for (const line of helpLines()) print(line);
-    // A script must not take the help for a bundle that has passed.
+    // Scripts read exit code 0 as VERIFIED, so --help beside other arguments must not exit with 0.
     return args.length === 1 ? 0 : 2;
   }
   let options;
