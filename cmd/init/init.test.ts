@@ -249,8 +249,10 @@ it('models a server that joins after a promotion on the promoted one, with an un
   await init('bank', '--join b/b1=10.0.0.4');
   // A cluster of two zones refuses that command.
   expect(vi.mocked(console.log).mock.lastCall![0]).not.toContain('unit balance');
+  expect(vi.mocked(console.log).mock.lastCall![0]).toContain('give --leader-weight 1');
   await init('bank', '--join a/a2=10.0.0.2');
   expect(vi.mocked(console.log).mock.lastCall![0]).toContain('unit balance --apply');
+  expect(vi.mocked(console.log).mock.lastCall![0]).not.toContain('The leaders stay');
   expect(config('bank/a2-5')).toMatchObject({ clusterId, audit, server: 5 });
   expect([read(`bank/a2-5/${secret}`), read('bank/a2-5/ca.crt')]).toEqual(['new', trusted]);
   const addresses = [1, 4, 2].map((host) => `10.0.0.${host}:7401`);

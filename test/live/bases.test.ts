@@ -5,6 +5,7 @@ import { generateX25519Identity, identityToRecipient } from 'age-encryption';
 import { expect, onTestFinished, test } from 'vitest';
 import { loadCount, openLoad } from '../../bench/runner/load.ts';
 import { until } from '../../live/until.ts';
+import { shortKey } from '../../tools/backup/keys.ts';
 import { connect, startCluster } from './support/cluster.ts';
 import { Command, run } from './support/command.ts';
 import { tempFolder } from './support/defer.ts';
@@ -112,6 +113,13 @@ test('a cluster comes back from an encrypted base in a bucket, archives again, a
   );
   await json(`backup ${next} --copy-base ${old} ${keys} ${to}`);
   await json(`backup ${next} ${to} ${at}`);
+  const dropped = await identityToRecipient(await generateX25519Identity());
+  await json(`backup ${file('two-keys')} ${to} --recipient ${dropped} ${at}`);
+  const withOneKey = `backup ${file('two-keys')} ${to} ${at}`;
+  expect(await run(onTestFinished, withOneKey.split(' '))).toMatchObject({
+    code: 0,
+    stderr: expect.stringContaining(`${shortKey(dropped)} is no longer a recipient`),
+  });
   const later = await archive(next);
   expectAllOk(await client.createTransfers([third]));
   await json(`backup ${next} ${to} ${at}`);

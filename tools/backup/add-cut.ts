@@ -47,7 +47,7 @@ export interface AddedCut {
    * needs the secret key of one.
    */
   readonly readers: readonly string[];
-  /** The public keys that could restore the backup until this increment was added. */
+  /** The public keys that could restore the backup before, but are not recipients of this increment. */
   readonly droppedRecipients: readonly string[];
 }
 
