@@ -140,8 +140,14 @@ test(
     writeFileSync(secretFile, `${'6'.repeat(64)}\n${nextSecret}`);
     expect(await audit('rotate-keys')).toMatchObject({
       code: 1,
-      stderr: expect.stringMatching(/other_secret: .*put the previous file back/),
+      stderr: expect.stringMatching(/other_secret: .*put the right file back/),
     });
+    await audit('policy');
+    const logsWhy = (id: number) =>
+      /audit secret file is unusable.*other_secret/.test(
+        readFileSync(join(cluster.server(id).folder, 'server.log'), 'utf8'),
+      );
+    await until('a server to log the foreign secret', WAIT_MS, () => [1, 2, 3].some(logsWhy));
     writeFileSync(secretFile, firstSecret);
     appendFileSync(secretFile, nextSecret);
     expect(await audit('rotate-keys')).toMatchObject({ code: 0, stderr: '' });

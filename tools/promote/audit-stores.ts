@@ -34,7 +34,7 @@ export function assertSecret(
     const file = storeFile(dataDir, log);
     const key = unlessCorrupt(file, openUntouched, keyIn);
     if (!isOfOtherSecret(key, firstKeyOf(keys, clusterId, log))) continue;
-    const text = `other_secret: ${file} was made with another secret; restore the original first line of audit.secretFile`;
+    const text = `other_secret: ${file} was made with another secret; replace the file that audit.secretFile names with a copy from the cluster that made it`;
     throw new EvenkeelError('other_secret', text);
   }
 }

@@ -730,7 +730,7 @@ function assertKey(database: Database, firstKey: string): void {
   const stored = database.prepare('SELECT key FROM log').pluck().get();
   if (stored === firstKey) return;
   assertIntact(isOfOtherSecret(stored, firstKey), `${database.name} lacks the key of its log`);
-  const text = `${database.name} was made with another secret: put the former first line of audit.secretFile back, or remove the folder, which begins a new audit log`;
+  const text = `${database.name} was made with another secret: replace the file that audit.secretFile names with another server's copy, and restart this server`;
   throw new EvenkeelError('other_secret', `other_secret: ${text}`);
 }
 

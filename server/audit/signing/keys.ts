@@ -109,7 +109,7 @@ export class AuditKeys {
     try {
       text = readTextFile(file);
     } catch (cause) {
-      const message = `bad_secret: audit.secretFile can't be read: ${(cause as Error).message}`;
+      const message = `bad_secret: the audit secret file can't be read: ${(cause as Error).message}`;
       throw new EvenkeelError('bad_secret', message, { cause });
     }
     return new AuditKeys(text, file);

@@ -142,7 +142,7 @@ export class Signatures {
     const { clusterId, secretFile } = this.#signer;
     const keys = AuditKeys.read(secretFile);
     if (!keys.hasSameFirstKeyAndSalts(this.#keys, clusterId)) {
-      const text = `${secretFile} was replaced by a file with another first secret or other salts, perhaps that of a former cluster; put the previous file back before this server restarts`;
+      const text = `${secretFile} has another first secret or other salts than when this server started; if it is now another cluster's file, put the right file back, and if you have just corrected it, restart this server`;
       throw new EvenkeelError('other_secret', `other_secret: ${text}`);
     }
     this.#keys = keys;
