@@ -57,6 +57,13 @@ it('lists all servers in the order of time, with hostile names as text', async (
   ]);
 });
 
+it('warns of a name without its kind, for which an empty list would mislead', async () => {
+  await run(...(await twoFolders()), '--who', 'ann', 'cert:bob', 'local', 'nobody');
+  expect(vi.mocked(console.error).mock.calls).toEqual([
+    [expect.stringContaining('--who ann matches no caller; write cert:ann')],
+  ]);
+});
+
 it.each([
   [
     ['--from', '2020-03-02'],

@@ -92,6 +92,8 @@ function filterOf(flags: Flags): RecordFilter {
   const fromMs = from === undefined ? 0 : toMillis(parseTimestamp('--from', from));
   const toMs = to === undefined ? Infinity : toMillis(parseTimestamp('--to', to, 'end'));
   if (fromMs > toMs) throw new MisuseError(`--from ${from} is after --to ${to}`);
+  for (const name of who.filter((one) => !/:|^(local|nobody)$/.test(one)))
+    console.error(`warning: --who ${name} matches no caller; write cert:${name} or token:${name}`);
   return { fromMs, toMs, names: who, subject };
 }
 
