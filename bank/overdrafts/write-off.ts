@@ -172,7 +172,7 @@ async function load(institution: Institution, party: bigint): Promise<Overdraft>
   if (overdraft !== null) return overdraft;
   throw new BankError(
     'loan_unknown',
-    `customer: ${formatId(party)} has no overdraft; 'evenkeel account overdraft' with a limit of 0 and --product makes one`,
+    `customer: ${formatId(party)} has no overdraft; check the customer's number, and if the account is overdrawn without an agreement, first run 'evenkeel account overdraft' with a limit of 0 and --product`,
   );
 }
 

@@ -295,7 +295,7 @@ function savingsOf(institution: Institution, account: Account): Deposit | null {
   if (deposit?.contract.maturity === null) return deposit;
   refuse(
     'account',
-    `${formatId(account.id)} is neither a current nor a savings account; for a loan use 'evenkeel loan correct'`,
+    `${formatId(account.id)} is neither a current nor a savings account, and only a credit to one of these can have a value day; for a loan use 'evenkeel loan correct'`,
   );
 }
 

@@ -66,8 +66,8 @@ describe('an amount', () => {
   });
 
   it('is refused below 0, above what the ledger can hold, and in another form', () => {
-    expect(() => parseAmount('-1', EUR)).toThrow('amount: -1 must be 0 .. 2^128-1');
-    expect(() => parseAmount(`${2n ** 128n}`, POINTS)).toThrow('must be 0 .. 2^128-1');
+    expect(() => parseAmount('-1', EUR)).toThrow('amount: -1 must not be negative');
+    expect(() => parseAmount(`${2n ** 128n}`, POINTS)).toThrow('is over 2^128-1');
     expect(() => parseAmount('1.5', POINTS)).toThrow('no decimals');
     expect(() => parseAmount('1 Points', EUR)).toThrow('the currency EUR');
   });

@@ -111,9 +111,8 @@ export function parseAmount(text: string, ledger: Ledger, what = 'amount'): bigi
   const isNamed = text.trim().startsWith(`${name} `) || text.trim().endsWith(` ${name}`);
   const code = isNamed ? name : currencyOf(ledger);
   const minor = misuseOnError(what, () => parseMoney(text, { code, numeric: number, scale }));
-  if (minor < 0n || minor > U128_MAX) {
-    throw new MisuseError(`${what}: ${text} must be 0 .. 2^128-1 minor units`);
-  }
+  if (minor < 0n) throw new MisuseError(`${what}: ${text} must not be negative`);
+  if (minor > U128_MAX) throw new MisuseError(`${what}: ${text} is over 2^128-1 minor units`);
   return minor;
 }
 

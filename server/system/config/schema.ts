@@ -302,7 +302,7 @@ const otherIssuerSchema = z.strictObject({
 const accessSchema = z.strictObject({
   administrators: z.array(z.string()).max(64).default([]).meta({
     description:
-      'Names that are always administrators on this server, such as `cert:alice`. If the list is not empty when the cluster is created, the cluster has [access control](../operate/security.md) on from the start.',
+      'Names that are administrators without a grant, such as `cert:alice`, until `access revoke` [overrides this setting](../operate/security.md#administrators). If the list is not empty when the cluster is created, the cluster has [access control](../operate/security.md) on from the start.',
   }),
   ...issuerFields,
   otherIssuers: z.array(otherIssuerSchema).max(8).exactOptional().meta({
