@@ -142,9 +142,8 @@ test(
       code: 1,
       stderr: expect.stringMatching(/other_secret: .*put the right file back/),
     });
-    await audit('policy');
     const logsWhy = (id: number) =>
-      /audit secret file is unusable.*other_secret/.test(
+      /other_secret.*audit secret file is unusable/.test(
         readFileSync(join(cluster.server(id).folder, 'server.log'), 'utf8'),
       );
     await until('a server to log the foreign secret', WAIT_MS, () => [1, 2, 3].some(logsWhy));

@@ -87,6 +87,13 @@ test('a cluster comes back from an encrypted base in a bucket, archives again, a
   const [first, second, third] = [payment(a, b, 1n), payment(a, b, 2n), payment(a, b, 4n)];
   expectAllOk(await former.client.createTransfers([first]));
   await json(`backup ${old} ${to} ${former.at}`);
+  const dropped = await identityToRecipient(await generateX25519Identity());
+  await json(`backup ${file('two-keys')} ${to} --recipient ${dropped} ${former.at}`);
+  const withOneKey = `backup ${file('two-keys')} ${to} ${former.at}`;
+  expect(await run(onTestFinished, withOneKey.split(' '))).toMatchObject({
+    code: 0,
+    stderr: expect.stringContaining(`${shortKey(dropped)} is no longer a recipient`),
+  });
   const epoch = await former.archive(old);
   expectAllOk(await former.client.createTransfers([second]));
   await json(`backup ${old} ${to} ${former.at}`);
@@ -113,13 +120,6 @@ test('a cluster comes back from an encrypted base in a bucket, archives again, a
   );
   await json(`backup ${next} --copy-base ${old} ${keys} ${to}`);
   await json(`backup ${next} ${to} ${at}`);
-  const dropped = await identityToRecipient(await generateX25519Identity());
-  await json(`backup ${file('two-keys')} ${to} --recipient ${dropped} ${at}`);
-  const withOneKey = `backup ${file('two-keys')} ${to} ${at}`;
-  expect(await run(onTestFinished, withOneKey.split(' '))).toMatchObject({
-    code: 0,
-    stderr: expect.stringContaining(`${shortKey(dropped)} is no longer a recipient`),
-  });
   const later = await archive(next);
   expectAllOk(await client.createTransfers([third]));
   await json(`backup ${next} ${to} ${at}`);
