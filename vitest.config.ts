@@ -18,6 +18,8 @@ const ELSEWHERE = ['**/node_modules/**', 'test/live/**', 'test/install/**', 'tes
 
 /** Tests that take too long for `.ci/run`, and that only `.ci/long` runs. */
 const LONG = [
+  // `.ci/run` names this one itself, and runs it in the background.
+  'sim/regressions/*.test.ts',
   'cmd/drill/user-cluster.test.ts',
   'server/api/access/{administration,authority,caller}.test.ts',
   'server/api/metrics/rules.test.ts',
@@ -51,7 +53,7 @@ const SLOW = [
   'test/docs/client-page.test.ts',
   'test/mutants/*.test.ts',
   // Whole simulated clusters.
-  'sim/{books,load,plan,regressions,run,scenarios}/**/*.test.ts',
+  'sim/{books,load,plan,run,scenarios}/**/*.test.ts',
   'sim/world/served-gateway.test.ts',
   'cmd/drill/report.test.ts',
   'test/envelopes.test.ts',
