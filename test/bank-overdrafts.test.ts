@@ -181,7 +181,7 @@ describe('interest', () => {
     await bank.close(30);
     const [worked] = await bank.work();
     expect(worked).toMatchObject({ charges: 3, refusals: { count: 1 } });
-    expect(worked!.refusals.first).toMatch(/overdraft: .* when the block is lifted/);
+    expect(worked!.refusals.first).toMatch(/overdraft: .* when the account's block is lifted/);
     expect(worked!.refusals.named).toEqual([worked!.refusals.first]);
     const balances = () => Promise.all(all.map(async (one) => (await one.standing()).balance));
     expect(await balances()).toEqual([-1_004_00n, -1_004_00n, -1_000_00n]);

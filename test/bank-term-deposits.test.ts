@@ -187,7 +187,9 @@ describe('a deposit that renews', () => {
     expect((await depositStandingOf(deposit)).closing).toBeNull();
     await bank.close(22);
     const refusals = (await bank.work()).flatMap(({ refusals }) => refusals.first || []);
-    expect(refusals).toEqual([expect.stringMatching(/deposit 1: the interest .* block is lifted/)]);
+    expect(refusals).toEqual([
+      expect.stringMatching(/deposit 1: the term's interest .* block is lifted/),
+    ]);
     expect(await bank.balance(current)).toBe(0n);
     await client.transfer(liftOf(order, { id: id() }));
     await bank.goTo(31);
