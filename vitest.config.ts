@@ -61,6 +61,16 @@ const SLOW = [
   'consensus/quorum-exhaustive.test.ts',
   'ledger/audit/published-proofs.test.ts',
   'tools/migrate/generate/*.test.ts',
+  // Other files that take two seconds or more.
+  'bank/schedule/amortization.test.ts',
+  'client/{client,error}.test.ts',
+  'cmd/init/init.test.ts',
+  'ledger/machine/table.test.ts',
+  'server/core/feed/feed.test.ts',
+  'server/core/gateway/{booked-everywhere,isolation,old-crossings}.test.ts',
+  'sim/check/{history,state}.test.ts',
+  'sim/world/world.test.ts',
+  'test/archived-proof.test.ts',
 ];
 
 export default defineConfig({
