@@ -99,10 +99,13 @@ Entry entry;
 byte entries, deposedEntries, batches;
 bool hasRound;
 
-/* Scratch variables, which live within one step and are not part of the model's state. */
+/*
+ * Scratch variables, which live within one step and are not part of the model's state. Spin turns
+ * them into C globals, so none may have the name of a local of its do_transit(), such as `t`.
+ */
 hidden Machine replay[UNITS];
 hidden byte at[UNITS], certain[UNITS];
-hidden byte v, q, t, pass, isMoving, isSafe, isFitting, hasAllCommits;
+hidden byte v, q, peer, transferId, sweep, pass, isMoving, isSafe, isFitting, hasAllCommits;
 
 /* ---- The ledger (ledger/crossings/) ---- */
 
@@ -252,12 +255,12 @@ inline restsOn(other) {
 }
 
 inline mayApply() {
-  t = (ENTRY.kind == DECIDE -> PREVIOUS(v) : NEXT(v));
+  peer = (ENTRY.kind == DECIDE -> PREVIOUS(v) : NEXT(v));
   if
 #ifndef BUG_EPOCHS_NOT_COMPARED
-  :: replay[t].epoch > ENTRY.epoch -> restsOn(replay[t].sealed)
+  :: replay[peer].epoch > ENTRY.epoch -> restsOn(replay[peer].sealed)
 #endif
-  :: else -> restsOn(replay[t].current)
+  :: else -> restsOn(replay[peer].current)
   fi;
 #ifdef BUG_NO_CUT
   isSafe = true
@@ -319,7 +322,7 @@ inline testChannels() {
 inline finishAndCheck() {
   testChannels();
   assert(isFitting);
-  for (t : 1 .. 2) {
+  for (sweep : 1 .. 2) {
     for (v : 0 .. UNITS - 1) {
       for (q : 1 .. 2) {
         if
@@ -332,8 +335,9 @@ inline finishAndCheck() {
   };
   for (v : 0 .. UNITS - 1) {
     assert(!HOMES.open[1] && !HOMES.open[2]);
-    for (t : 1 .. TRANSFERS) {
-      assert((HOMES.booked & BIT(t)) == (VISITS(t, v) -> (replay[HOME(t)].current.booked & BIT(t)) : 0))
+    for (transferId : 1 .. TRANSFERS) {
+      assert((HOMES.booked & BIT(transferId)) ==
+             (VISITS(transferId, v) -> (replay[HOME(transferId)].current.booked & BIT(transferId)) : 0))
     }
   };
   skip
