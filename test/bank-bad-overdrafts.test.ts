@@ -192,6 +192,21 @@ describe('an account beyond its limit', () => {
     expect(await one.set(1n)).toMatchObject({ limit: 1n });
   });
 
+  it('keeps its days past due if it is within its limit for only part of a day', async () => {
+    const bank = await bankOf([TERMS], 20);
+    const one = await bank.customer(0n, 2_000_00n);
+    await one.spend(1_000_00n);
+    await one.set(500_00n);
+    await bank.liveThrough(22);
+    expect(await one.standing()).toMatchObject({ due: 500_00n, daysPastDue: 3 });
+    await one.payIn(600_00n);
+    expect(await one.standing()).toMatchObject({ due: 0n, daysPastDue: 0 });
+    await one.set(100_00n);
+    expect(await one.standing()).toMatchObject({ due: 300_00n, daysPastDue: 3 });
+    await bank.liveThrough(23);
+    expect(await one.standing()).toMatchObject({ due: 300_00n, daysPastDue: 4 });
+  });
+
   it('earns no income on non-accrual until it is paid', async () => {
     const bank = await bankOf([{ ...TERMS, nonAccrualDays: 2 }], 26);
     const one = await bank.customer(0n, 500_00n);

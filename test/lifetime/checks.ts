@@ -20,6 +20,7 @@ import { ERASED_MS_MAX, filesWith } from '../live/support/erased.ts';
 import { keysOf, unarchived } from './books.ts';
 import type { Customers } from './customers.ts';
 import type { Life } from './life.ts';
+import { isPastDue } from './model.ts';
 import { LEDGER } from './orders.ts';
 import { checkPapers, PAPERS } from './papers.ts';
 import { isUpgraded } from './servers.ts';
@@ -117,8 +118,10 @@ async function checkSpenders({ customers: { client, institution }, model }: Life
     );
     const [account] = await client.lookupAccounts([spender.account]);
     const isClosed = (account!.flags & AccountFlag.closed) !== 0;
-    const isPastDue = daysPastDue > 0;
-    deepStrictEqual({ ...spender, limit, balance, interest, claim, isPastDue, isClosed }, spender);
+    deepStrictEqual(
+      { ...spender, limit, balance, interest, claim, isClosed, isPastDue: daysPastDue > 0 },
+      { ...spender, isPastDue: isPastDue(spender) },
+    );
   }
 }
 

@@ -34,11 +34,16 @@ export interface Spender {
   /** The interest of this month, and that of earlier ones which the customer has yet to pay in. */
   interest: bigint;
   taken: bigint;
-  /** Whether a day has ended with the account beyond its limit, and it is still beyond it. */
-  isPastDue: boolean;
+  /** Whether the last closed day ended with the account beyond its limit. */
+  wasOverLimit: boolean;
   /** What was written off and is not yet recovered. */
   claim: bigint;
   isClosed: boolean;
+}
+
+/** Only the ends of days count, so an account that was within its limit for part of today is still past due. */
+export function isPastDue({ wasOverLimit, balance, limit }: Spender): boolean {
+  return wasOverLimit && -balance > limit;
 }
 
 export class Model {
@@ -109,7 +114,7 @@ export class Model {
     };
     for (const spender of this.spenders) {
       const used = spender.balance < 0n ? -spender.balance : 0n;
-      spender.isPastDue = used > spender.limit;
+      spender.wasOverLimit = used > spender.limit;
       spender.interest += used / ROUND;
       this.income += used / ROUND;
       this.sheet.assets += used + spender.interest + spender.taken;

@@ -9,7 +9,7 @@ import {
 } from '../../bank/index.ts';
 import { id } from '../../client/index.ts';
 import { BORROWERS, type Customers } from './customers.ts';
-import { ROUND, type Spender } from './model.ts';
+import { isPastDue, ROUND, type Spender } from './model.ts';
 import { bankOrder, type Order, payment } from './orders.ts';
 
 const FIRST_PARTY = 1_000n;
@@ -48,7 +48,7 @@ export async function makeOverdraftGoBad(customers: Customers): Promise<void> {
 /** Returns the write-offs of most overdrafts that are past due. The others stay past due, and may repay. */
 export function writeOffs(customers: Customers): Order[] {
   return customers.model.spenders
-    .filter(({ isPastDue }) => isPastDue && customers.random.chance(0.7))
+    .filter((spender) => isPastDue(spender) && customers.random.chance(0.7))
     .map((spender) => writeOff(customers, spender));
 }
 
@@ -83,7 +83,7 @@ function arrive(customers: Customers): Order {
   };
   return bankOrder(`the account of ${party}`, undefined, send, () => {
     const sums = { balance: 0n, limit: 0n, interest: 0n, taken: 0n, claim: 0n };
-    spenders.push({ party, account, ...sums, isPastDue: false, isClosed: false });
+    spenders.push({ party, account, ...sums, wasOverLimit: false, isClosed: false });
   });
 }
 
@@ -95,7 +95,6 @@ function setLimit(customers: Customers, spender: Spender, wanted: bigint): Order
   const send = () => setOverdraft(customers.institution, asked);
   const order = bankOrder(`a limit for ${spender.party}`, asked.id, send, () => {
     spender.limit = limit;
-    spender.isPastDue &&= used > limit;
   });
   if (spender.claim > 0n && limit > 0n) return { ...order, refusal: 'in_arrears' };
   return { ...order, needsUpgrade: limit < spender.limit && limit < -spender.balance };
@@ -116,7 +115,6 @@ function payIn(customers: Customers, spender: Spender, amount: bigint): Order {
   const transfer = payment(customers.institution.own('cash'), spender.account, amount);
   const order = customers.plain(`cash for ${spender.party}`, transfer, () => {
     spender.balance += amount;
-    spender.isPastDue &&= -spender.balance > spender.limit;
     customers.model.cash += amount;
   });
   return spender.isClosed ? { ...order, refusal: 'credit_account_already_closed' } : order;
@@ -128,7 +126,7 @@ function writeOff(customers: Customers, spender: Spender): Order {
   return bankOrder(`the write-off of ${spender.party}`, asked.id, send, () => {
     const claim = spender.interest - spender.balance;
     customers.model.today.expenses += claim;
-    Object.assign(spender, { balance: 0n, limit: 0n, interest: 0n, isPastDue: false, claim });
+    Object.assign(spender, { balance: 0n, limit: 0n, interest: 0n, claim });
   });
 }
 
