@@ -7,6 +7,7 @@ import { EVENKEEL } from '../live/support/command.ts';
 import { backUp, keysOf, locationOf } from './books.ts';
 import { savePolicy } from './checks.ts';
 import type { Acknowledged } from './customers.ts';
+import { copyOntoDisk } from './disk.ts';
 import type { Life } from './life.ts';
 import type { Machine } from './machine.ts';
 import { STORE } from './office.ts';
@@ -140,7 +141,7 @@ export async function restore(life: Life): Promise<string> {
   await office.type(`restore ${locationOf(life)} ${options} ${layoutOf(life)}`, { before });
   cpSync(into, office.path(office.folder), { recursive: true });
   for (const [i, { options, data }] of office.machines.entries())
-    cpSync(office.path(office.folder, `${options.zone}-${i + 1}-data`), data, { recursive: true });
+    await copyOntoDisk(office.path(office.folder, `${options.zone}-${i + 1}-data`), data);
   const hadRights = setting.rights !== 'off';
   if (!hadRights) setting.rights = 'on';
   await startAll(life);

@@ -5,7 +5,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { until } from '../../live/until.ts';
 import { DAY_NS } from '../../proto/time.ts';
 import { clockAhead } from './clock.ts';
-import { isBallast } from './disk.ts';
+import { copyOntoDisk, isBallast } from './disk.ts';
 import type { Life } from './life.ts';
 import { drawReplaceable, replaceDisk } from './servers.ts';
 
@@ -27,7 +27,7 @@ export async function restoreSnapshot(life: Life): Promise<string> {
   await sleep(SNAPSHOT_AGE_MS_MIN);
   await machine.stop('SIGKILL');
   machine.loseDisk();
-  cpSync(snapshot, machine.data, options);
+  await copyOntoDisk(snapshot, machine.data);
   rmSync(snapshot, { recursive: true });
   const logged = statSync(machine.log).size;
   machine.expectExit();
