@@ -41,7 +41,10 @@ export interface Spender {
   isClosed: boolean;
 }
 
-/** Only the ends of days count, so an account that was within its limit for part of today is still past due. */
+/**
+ * Whether the overdraft is past due: it is beyond its limit now, and was at the end of the last closed
+ * day. Having been within the limit for part of today does not end the arrears.
+ */
 export function isPastDue({ wasOverLimit, balance, limit }: Spender): boolean {
   return wasOverLimit && -balance > limit;
 }
