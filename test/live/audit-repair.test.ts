@@ -5,7 +5,12 @@ import { expect, onTestFinished, test } from 'vitest';
 import { loadCount, openLoad } from '../../bench/runner/load.ts';
 import { id } from '../../client/index.ts';
 import { until } from '../../live/until.ts';
-import { storeFile } from '../../server/audit/log/store.ts';
+import { AuditCalls } from '../../server/audit/calls.ts';
+import { EPOCHS_LOG, storeFile } from '../../server/audit/log/store.ts';
+import { memberChannels, namedServers, openTls } from '../../server/node/process/members.ts';
+import { loadConfig } from '../../server/system/config/config.ts';
+import { ServerCalls } from '../../server/system/net/server-calls.ts';
+import { configFileOf } from '../../tools/local/cluster-folder.ts';
 import { connect, startCluster, UNITS } from './support/cluster.ts';
 import { run } from './support/command.ts';
 import { tempFolder } from './support/defer.ts';
@@ -81,6 +86,32 @@ test('another replica signs for a leader whose audit log has stopped', async () 
   const checkpoint = readFileSync(join(folder, `bundle/unit-${unit}/checkpoint`), 'utf8');
   expect(checkpoint.match(/server-\d/g)!.sort()).toEqual(['server-2', 'server-3']);
 });
+
+test('an idle cluster is healthy again once no server offers a wrong root any more', async () => {
+  const cluster = await startCluster(onTestFinished, tempFolder(onTestFinished));
+  const client = connect(onTestFinished, cluster.addresses);
+  const { a, b } = await openPlaced(client, { a: { unit: 1 }, b: { unit: 2 } });
+  expectAllOk([await client.transfer(payment(a, b, 1n))]);
+  await cluster.seal(WAIT_MS);
+  const status = () => run(onTestFinished, ['status', '--servers', cluster.addresses.join()]);
+  // Only servers may ask for a cosignature, so the test calls with the certificate of server 1.
+  const config = loadConfig(configFileOf(cluster.server(1).folder));
+  const tls = await openTls(config, () => {});
+  const channels = memberChannels(() => namedServers(config, null), tls);
+  const calls = new AuditCalls(new ServerCalls(channels));
+  onTestFinished(() => calls.close());
+  const address = cluster.addresses[1]!;
+  const isSigned = async () => (await calls.checkpoint(address, EPOCHS_LOG)) !== null;
+  await until('the checkpoint', WAIT_MS, isSigned);
+
+  // A server with a corrupt log makes this request once, and then rebuilds the log.
+  const wrongHead = { log: EPOCHS_LOG, size: 1, root: new Uint8Array(32) };
+  expect(await calls.cosign(address, [wrongHead], WAIT_MS)).toMatchObject([{ differs: true }]);
+  const warned = await status();
+  expect(warned.code).toBe(1);
+  expect(warned.stdout + warned.stderr).toContain('another server has different records');
+  await until('a healthy cluster', WAIT_MS, async () => (await status()).code === 0);
+}, 180_000);
 
 test('all servers lose their audit logs after archiving and new keys, and continue the same logs', async () => {
   const root = tempFolder(onTestFinished);

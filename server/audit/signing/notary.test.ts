@@ -1,7 +1,7 @@
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterAll, describe, expect, it } from 'vitest';
+import { afterAll, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { leafHash } from '../../../ledger/audit/hash.ts';
 import { addLeaves } from '../../../ledger/audit/tree.ts';
 import { AuditStore, storeFile } from '../log/store.ts';
@@ -99,6 +99,51 @@ describe('a notary', () => {
     three.grow(3, 'other');
     await two.notary.cosign(three.notary.heads([1]));
     expect(two.notary.differs(1)).toBe(false);
+  });
+
+  describe('in an idle log', () => {
+    /** Makes a server with a checkpoint of 3 of its 5 leaves, and a server with other leaves. */
+    async function rightAndWrong(wrongSize: number) {
+      vi.useFakeTimers({ toFake: ['performance'] });
+      onTestFinished(() => void vi.useRealTimers());
+      const [right, cosigner, wrong] = [newServer('hz1'), newServer('hz2'), newServer('sh1')];
+      right.grow(3);
+      cosigner.grow(3);
+      const heads = right.notary.heads([1]);
+      right.notary.sign([{ head: heads[0]!, cosignatures: await cosigner.notary.cosign(heads) }]);
+      right.grow(5);
+      wrong.grow(wrongSize, 'other');
+      return { right, wrong, wrongHeads: wrong.notary.heads([1]) };
+    }
+
+    it('reports a request that contradicts its checkpoint until 30 s after the last one', async () => {
+      const { right, wrongHeads } = await rightAndWrong(3);
+      for (let request = 0; request < 4; request += 1) {
+        await right.notary.cosign(wrongHeads);
+        vi.advanceTimersByTime(29_000);
+        expect(right.notary.differs(1)).toBe(true);
+      }
+      vi.advanceTimersByTime(2_000);
+      expect([right.notary.differs(1), right.errors.length]).toEqual([false, 1]);
+
+      await right.notary.cosign(wrongHeads);
+      expect([right.notary.differs(1), right.errors.length]).toEqual([true, 2]);
+    });
+
+    it('keeps reporting a mismatch in leaves that nobody has signed', async () => {
+      const { right, wrongHeads } = await rightAndWrong(5);
+      await right.notary.cosign(wrongHeads);
+      vi.advanceTimersByTime(86_400_000);
+      expect(right.notary.differs(1)).toBe(true);
+    });
+
+    it('keeps reporting two signed checkpoints that contradict each other', async () => {
+      const { right, wrong, wrongHeads } = await rightAndWrong(3);
+      right.notary.keep(wrong.notary.sign([{ head: wrongHeads[0]!, cosignatures: [] }]));
+      await right.notary.cosign(wrongHeads);
+      vi.advanceTimersByTime(86_400_000);
+      expect(right.notary.differs(1)).toBe(true);
+    });
   });
 
   it('takes no checkpoint that the log has not signed, or of no log of its own', () => {

@@ -41,6 +41,11 @@ export interface NotaryOptions {
  */
 const COSIGN_WAIT_MS = 200;
 const POLL_MS = 10;
+/**
+ * How long a mismatch is reported after a cosigning request has contradicted a signed checkpoint. A
+ * server that is still wrong repeats its request every `audit.checkpointMs`, 1 s by default.
+ */
+const MISMATCH_REPORT_MS = 30_000;
 
 /**
  * Signs and cosigns audit log checkpoints, and stores those of other servers, but only if this
@@ -53,7 +58,11 @@ export class Notary {
    * log is shorter.
    */
   readonly #early = new Map<number, { readonly size: number; readonly note: string }>();
-  readonly #differing = new Set<number>();
+  /**
+   * By log: the `performance.now()` until which a mismatch with another server's root is reported,
+   * unless a root matches earlier. May be Infinity.
+   */
+  readonly #mismatchUntilMs = new Map<number, number>();
   /**
    * By log: the largest head whose root has been confirmed against the local log while signing,
    * cosigning or storing a checkpoint.
@@ -65,11 +74,11 @@ export class Notary {
   }
 
   /**
-   * Whether another server has reported a different root for this log, and no root has matched
-   * since.
+   * Whether another server has reported a different root for this log, no root has matched since,
+   * and the report has not expired.
    */
   differs(log: number): boolean {
-    return this.#differing.has(log);
+    return performance.now() < (this.#mismatchUntilMs.get(log) ?? 0);
   }
 
   heads(logs: readonly number[]): LogHead[] {
@@ -86,7 +95,7 @@ export class Notary {
     const untilMs = performance.now() + COSIGN_WAIT_MS;
     const hasReached = ({ log, size }: LogHead) => (openLog(log)?.size ?? 0) >= size;
     while (!heads.every(hasReached) && performance.now() < untilMs) await sleep(POLL_MS);
-    const verdicts = heads.map((head) => this.#compare(head));
+    const verdicts = heads.map((head) => this.#compare(head, MISMATCH_REPORT_MS));
     signedSizes.raise(heads.filter((_, i) => verdicts[i] === 'same'));
     return heads.map((head, i) =>
       verdicts[i] === 'same'
@@ -202,19 +211,25 @@ export class Notary {
     store.guarded(() => store.transaction(() => store.addCheckpoint({ size, note })));
   }
 
-  #compare({ log, size, root }: LogHead): 'same' | 'early' | 'differs' {
+  /**
+   * Compares a head with the local log, and starts or ends the report of a mismatch. If a local
+   * checkpoint already covers the head, the report expires after `reportMs`: an idle log gets no
+   * further checkpoint that would end it once the other server is repaired.
+   */
+  #compare({ log, size, root }: LogHead, reportMs = Infinity): 'same' | 'early' | 'differs' {
     const open = this.#options.openLog(log);
     if (open === null || open.size < size) return 'early';
     if (Buffer.compare(open.rootAt(size), root) === 0) {
-      this.#differing.delete(log);
+      this.#mismatchUntilMs.delete(log);
       if (size >= (this.#agreed.get(log)?.size ?? 0)) this.#agreed.set(log, { log, size, root });
       return 'same';
     }
-    if (!this.#differing.has(log)) {
+    if (!this.differs(log)) {
       const text = `the audit log ${this.#originOf(log)} differs from another server's in its first ${size} leaves: one of the two is wrong. Run 'evenkeel verify-books' on both`;
       this.#options.log('error', text);
     }
-    this.#differing.add(log);
+    const untilMs = size <= open.store.checkpointSize ? performance.now() + reportMs : Infinity;
+    this.#mismatchUntilMs.set(log, Math.max(untilMs, this.#mismatchUntilMs.get(log) ?? 0));
     return 'differs';
   }
 
