@@ -188,6 +188,17 @@ describe("a cluster that can't survive the drill", () => {
       expect(text).toMatch(advice);
   });
 
+  it('is told of its timeouts, not of its replicas, if it is slow after a power cut', async () => {
+    const slow = {
+      candidacyCityMs: { min: 4_300, max: 4_400 },
+      candidacyRemoteMs: { min: 5_000, max: 5_300 },
+    };
+    const config = configOf(NORWAY, { units: 1, consensus: slow });
+    const report = run(await plan('boot-clock', config, { duration: '12s' }));
+    expect(failed(report)).toEqual(['longest gap']);
+    expect(report.advice).toMatch(/candidacyCityMs, which is 4300 to 4400/);
+  });
+
   it('passes once it has taken the advice', async () => {
     const report = run(await plan('city-loss', FIVE, { survive: 'city' }));
     expect([failed(report), report.advice]).toEqual([[], null]);

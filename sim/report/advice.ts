@@ -39,12 +39,16 @@ export function adviceOf(record: RunRecord, marks: RunMilestones): string {
   );
 }
 
-/** Returns advice if the faults active at `nowMs` leave some unit without a quorum, else null. */
+/**
+ * Returns advice if the faults active at `nowMs` leave some unit without a quorum, else null. Faults
+ * that are shorter than the outage that the plan allows, such as a brief power cut, don't count.
+ */
 function quorumAdvice(plan: RunPlan, roles: ClusterRoles, nowMs: number): string | null {
   const { topology } = roles;
   const siteOf = sitesOf(topology);
   const view = viewAtRest(topology);
   const active = plan.faults
+    .filter(({ forMs }) => forMs === null || forMs > (plan.bounds?.longestGapMs ?? 0))
     .filter(({ atMs, forMs }) => atMs <= nowMs && nowMs < atMs + (forMs ?? Infinity))
     .map(({ what }) => what);
   const down = active.flatMap((what) =>
