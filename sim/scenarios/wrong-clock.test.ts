@@ -16,7 +16,9 @@ function afterPowerCut(offsetMs: number) {
   runMs(5_000);
   world.host(1).clockOffsetMs = offsetMs;
   for (const id of [1, 3]) world.restart(id);
+  const startedUs = world.scheduler.nowUs;
   until('server 1 leads', () => leads(1) === UNITS);
+  const electionMs = (world.scheduler.nowUs - startedUs) / 1_000;
   load.start(200);
   until('transfers booked', () => load.answered >= 100);
   const server = world.host(1).server!;
@@ -25,7 +27,7 @@ function afterPowerCut(offsetMs: number) {
   const aheadMs = () =>
     Math.max(...server.units.map(({ machine }) => Number(machine.lastTimestamp / 1_000_000n))) -
     trueMs();
-  return { ...run, server, trueMs, aheadMs };
+  return { ...run, server, trueMs, aheadMs, electionMs };
 }
 
 describe('with two servers up', () => {
@@ -37,6 +39,12 @@ describe('with two servers up', () => {
     }
     const errorsMs = [1, 3].map((id) => world.host(id).server!.health.clockErrorMs);
     expect(errorsMs).toEqual([expect.closeTo(ms / 2, -1), expect.closeTo(-ms / 2, -1)]);
+  });
+
+  it('a wrong clock does not delay the election', () => {
+    // The servers were idle, so no replica waits because of a torn log flush.
+    for (const ms of [40 * DAY_MS, -40 * DAY_MS])
+      expect(afterPowerCut(ms).electionMs).toBeLessThan(1_000);
   });
 
   it('a clock that is behind stops the time, but not the booking, until a third is up', () => {
