@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { DRILLS } from '../../sim/drills/index.ts';
 import { boundsText } from '../../sim/report/bounds-text.ts';
 import { USUAL_ROLES } from '../../sim/testing/plan.ts';
-import { drillPlan } from './plan-flags.ts';
+import { drillOf, drillPlan } from './plan-flags.ts';
 
 describe('the drills', () => {
   it('have unique names that need no shell quoting', () => {
@@ -22,6 +22,11 @@ describe('the drills', () => {
         expect(atMs + (forMs ?? 0)).toBeLessThanOrEqual(durationMs);
       }
     }
+  });
+
+  it('slow-dns leaves time to recover within its bound, however long the run', () => {
+    const faults = drillOf('slow-dns').faults(3_600_000, USUAL_ROLES);
+    expect(faults.at(-1)).toMatchObject({ forMs: 600, what: { kind: 'crash' } });
   });
 
   it.each(DRILLS)('$name has a bound that can fail', (drill) => {

@@ -4,7 +4,12 @@ import { needsThreeZones } from './roles.ts';
 
 /** Duration of a lookup while the first of two name servers is silent. See resolv.conf(5). */
 const LOOKUP_MS = 5_000;
-/** Time allowed beyond the lookup, for the restart, the election and the clients' backoff. */
+/** The longest time for which the second zone is down. */
+const DOWN_MS_MAX = 600;
+/**
+ * Time allowed beyond the lookup: for the restart, the wait of 2.1 s if the crash tore a log flush,
+ * the election and the clients' backoff.
+ */
 const RESTART_MS = 3_000;
 
 export const slowDns: Drill = {
@@ -15,10 +20,11 @@ export const slowDns: Drill = {
   faults: (durationMs, roles) => {
     // Only the zone that restarts notices the slow lookups. The others know their peers' addresses.
     const at = { zone: roles.second };
+    const downMs = Math.min(Math.round(durationMs / 100), DOWN_MS_MAX);
     return [
       ...loseZone(roles, Math.round(durationMs / 6), null),
       between(durationMs, 1 / 6, 1, { kind: 'slow lookup', at, ms: LOOKUP_MS }),
-      between(durationMs, 0.33, 0.34, { kind: 'crash', at }),
+      { atMs: Math.round(durationMs * 0.33), forMs: downMs, what: { kind: 'crash', at } },
     ];
   },
   unfit: needsThreeZones,
