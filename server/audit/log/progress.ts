@@ -21,7 +21,7 @@ export interface LogProgress {
    * An empty database doesn't count.
    */
   readonly hasCaughtUp: boolean;
-  /** Whether another server has computed a different Merkle root for this log. */
+  /** Whether a different Merkle root from another server is being reported: see `Notary.differs`. */
   readonly differs: boolean;
   /**
    * Wall-clock time at which the last check of the log's file for corruption ended, or 0 if none

@@ -42,10 +42,11 @@ export interface NotaryOptions {
 const COSIGN_WAIT_MS = 200;
 const POLL_MS = 10;
 /**
- * How long a mismatch is reported after a cosigning request has contradicted a signed checkpoint. A
- * server that is still wrong repeats its request every `audit.checkpointMs`, 1 s by default.
+ * How long a mismatch is reported after a cosigning request has contradicted leaves that are already
+ * signed. A server that is still wrong repeats its request every `audit.checkpointMs`, 1 s by
+ * default, which renews the report.
  */
-const MISMATCH_REPORT_MS = 30_000;
+const MISMATCH_EXPIRY_MS = 30_000;
 
 /**
  * Signs and cosigns audit log checkpoints, and stores those of other servers, but only if this
@@ -95,7 +96,7 @@ export class Notary {
     const untilMs = performance.now() + COSIGN_WAIT_MS;
     const hasReached = ({ log, size }: LogHead) => (openLog(log)?.size ?? 0) >= size;
     while (!heads.every(hasReached) && performance.now() < untilMs) await sleep(POLL_MS);
-    const verdicts = heads.map((head) => this.#compare(head, MISMATCH_REPORT_MS));
+    const verdicts = heads.map((head) => this.#compare(head, MISMATCH_EXPIRY_MS));
     signedSizes.raise(heads.filter((_, i) => verdicts[i] === 'same'));
     return heads.map((head, i) =>
       verdicts[i] === 'same'
@@ -213,10 +214,11 @@ export class Notary {
 
   /**
    * Compares a head with the local log, and starts or ends the report of a mismatch. If a local
-   * checkpoint already covers the head, the report expires after `reportMs`: an idle log gets no
-   * further checkpoint that would end it once the other server is repaired.
+   * checkpoint already covers the head, the report expires after `expiryMs`: an idle log gets no
+   * further checkpoint that would end it once the other server is repaired. Only the reports of
+   * cosigning requests expire.
    */
-  #compare({ log, size, root }: LogHead, reportMs = Infinity): 'same' | 'early' | 'differs' {
+  #compare({ log, size, root }: LogHead, expiryMs = Infinity): 'same' | 'early' | 'differs' {
     const open = this.#options.openLog(log);
     if (open === null || open.size < size) return 'early';
     if (Buffer.compare(open.rootAt(size), root) === 0) {
@@ -228,7 +230,7 @@ export class Notary {
       const text = `the audit log ${this.#originOf(log)} differs from another server's in its first ${size} leaves: one of the two is wrong. Run 'evenkeel verify-books' on both`;
       this.#options.log('error', text);
     }
-    const untilMs = size <= open.store.checkpointSize ? performance.now() + reportMs : Infinity;
+    const untilMs = size <= open.store.checkpointSize ? performance.now() + expiryMs : Infinity;
     this.#mismatchUntilMs.set(log, Math.max(untilMs, this.#mismatchUntilMs.get(log) ?? 0));
     return 'differs';
   }
