@@ -12,7 +12,7 @@ describe('the drills', () => {
   });
 
   it.each(DRILLS)('$name keeps its faults within the run, whatever its length', (drill) => {
-    for (const durationMs of [drill.durationMs, 10_000, 20_011]) {
+    for (const durationMs of [drill.durationMs, 6_000, 10_000, 20_011]) {
       const faults = drill.faults(durationMs, USUAL_ROLES);
       // In these drills the lack of cores is the fault.
       expect(faults.length > 0 || drill.cores !== undefined).toBe(true);

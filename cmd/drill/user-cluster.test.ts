@@ -199,6 +199,23 @@ describe("a cluster that can't survive the drill", () => {
     expect(report.advice).toMatch(/candidacyCityMs, which is 4300 to 4400/);
   });
 
+  it('is told of its replicas if a brief loss of the majority costs too much availability', async () => {
+    const brief = await plan('boot-clock', ONE_UNIT, { duration: '12s', rate: '100' });
+    const report = run({ ...brief, bounds: { ...brief.bounds, availability: 0.99 } });
+    expect(failed(report)).toEqual(['availability']);
+    expect(report.advice).toMatch(/too few replicas left/);
+  });
+
+  it('fails boot-clock in three cities if it needs the zone that stays down', async () => {
+    const drill = await plan('boot-clock', CITIES, { duration: '6s' });
+    expect(drill.bounds).toEqual({ longestGapMs: 5_100 });
+    const crashes = drill.faults.filter(({ what }) => what.kind === 'crash');
+    const extra = { ...crashes.findLast(({ forMs }) => forMs !== null)!, forMs: null };
+    const faults = [...drill.faults.filter(({ what }) => what !== extra.what), extra];
+    expect(failed(run(drill))).toEqual([]);
+    expect(failed(run({ ...drill, faults }))).toContain('longest gap');
+  });
+
   it('passes once it has taken the advice', async () => {
     const report = run(await plan('city-loss', FIVE, { survive: 'city' }));
     expect([failed(report), report.advice]).toEqual([[], null]);

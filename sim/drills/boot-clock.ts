@@ -6,12 +6,12 @@ import { needsThreeServers, needsThreeZones } from './roles.ts';
 const POWER_CUT_MS = 1_000;
 /**
  * Time for which a replica whose last log flush was torn by the power cut votes for no candidate
- * that is missing that flush, with the default timeouts. Only the zone that stays down may have it.
+ * that is missing that flush, with the default timeouts. It waits because the zone that stays down
+ * might hold that flush.
  */
 const TORN_FLUSH_WAIT_MS = 2_100;
 /** Time allowed for an election once the replicas vote, even in a remote city. */
 const ELECTION_MS = 2_000;
-const LONGEST_GAP_MS = POWER_CUT_MS + TORN_FLUSH_WAIT_MS + ELECTION_MS;
 
 export const bootClock: Drill = {
   name: 'boot-clock',
@@ -20,12 +20,10 @@ export const bootClock: Drill = {
   ...DEFAULT_SETUP,
   faults: (durationMs, { zones, leading, second }) => {
     const atMs = Math.round(durationMs / 4);
-    // The second zone stays down beyond the bound, so a cluster that needs that zone fails.
-    const secondDownMs = POWER_CUT_MS + Math.max(Math.round(durationMs / 3), LONGEST_GAP_MS);
     return [
       ...zones.map((zone) => ({
         atMs,
-        forMs: zone === second ? secondDownMs : POWER_CUT_MS,
+        forMs: zone === second ? null : POWER_CUT_MS,
         what: { kind: 'crash', at: { zone } } as const,
       })),
       between(durationMs, 1 / 4, 3 / 4, {
@@ -36,6 +34,7 @@ export const bootClock: Drill = {
     ];
   },
   unfit: (roles) => needsThreeZones(roles) ?? needsThreeServers(roles),
-  bounds: { longestGapMs: LONGEST_GAP_MS },
+  hasFixedRecoveryBounds: true,
+  bounds: { longestGapMs: POWER_CUT_MS + TORN_FLUSH_WAIT_MS + ELECTION_MS },
   notLive: 'real processes on one machine have one clock',
 };

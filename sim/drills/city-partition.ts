@@ -13,6 +13,6 @@ export const cityPartition: Drill = {
     ),
   unfit: needsFarMinority,
   bounds: { availability: AVAILABILITY, longestGapMs: ZONE_SILENT_MS },
-  needsNoElection: true,
+  hasFixedRecoveryBounds: true,
   notLive: null,
 };

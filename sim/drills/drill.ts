@@ -37,10 +37,10 @@ export interface Drill {
   /** Returns why the drill doesn't apply to a user's cluster, or null if it does. */
   readonly unfit?: (roles: ClusterRoles) => string | null;
   /**
-   * Set if the drill should cause no failover election, so that its bounds are not relaxed for a
-   * slow election in a remote city.
+   * Set if the bounds are not relaxed for a slow election in a remote city: the drill should cause
+   * no failover election, or its bounds already allow for a remote one.
    */
-  readonly needsNoElection?: true;
+  readonly hasFixedRecoveryBounds?: true;
   /**
    * Pass criteria for the default length and topology. `criteriaFor` scales them to an actual run.
    */
@@ -71,8 +71,8 @@ export function criteriaFor(
   // The bounds of drills about cities already allow for the distance.
   const isAboutZones = drill.survives === undefined && drill.bounds.banks === undefined;
   const hasFailover = !roles.following.includes(drill.zone ?? roles.leading);
-  const elects = hasFailover && !drill.needsNoElection;
-  const slower = elects && roles.failsOverFar && isAboutZones ? REMOTE_FACTOR : 1;
+  const mayRelax = hasFailover && !drill.hasFixedRecoveryBounds;
+  const slower = mayRelax && roles.failsOverFar && isAboutZones ? REMOTE_FACTOR : 1;
   const shorter = Math.max(1, drill.durationMs / plan.durationMs);
   const wider = hasFailover ? Math.max(1, 2 * roles.leadingShare) : 1;
   const scaled = (share: number, times: number): number =>

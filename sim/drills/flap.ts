@@ -21,6 +21,6 @@ export const flap: Drill = {
   // Half of the units are cut off for 0.2 s of each second during a third of the run, and must
   // resume each time.
   bounds: { availability: 0.9, answeredWithin2s: ANSWERED_WITHIN_2S, longestGapMs: ZONE_SILENT_MS },
-  needsNoElection: true,
+  hasFixedRecoveryBounds: true,
   notLive: null,
 };

@@ -15,6 +15,6 @@ export const gatewayLoss: Drill = {
   unfit: ({ following }) =>
     following.length > 0 ? null : 'every zone leads a unit; run zone-loss',
   bounds: { ...STAYS_AVAILABLE, failed: 0 },
-  needsNoElection: true,
+  hasFixedRecoveryBounds: true,
   notLive: null,
 };

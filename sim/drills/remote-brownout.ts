@@ -16,6 +16,6 @@ export const remoteBrownout: Drill = {
   },
   unfit: needsFollowingCity,
   bounds: { ...STAYS_AVAILABLE, longestGapMs: ZONE_SILENT_MS, failed: 0 },
-  needsNoElection: true,
+  hasFixedRecoveryBounds: true,
   notLive: null,
 };

@@ -31,6 +31,6 @@ export const rollingRestart: Drill = {
     longestGapMs: ZONE_SILENT_MS,
     failed: 0,
   },
-  needsNoElection: true,
+  hasFixedRecoveryBounds: true,
   notLive: null,
 };

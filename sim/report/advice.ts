@@ -24,14 +24,20 @@ const DOWN: readonly string[] = [
 ];
 const SILENT: readonly string[] = ['cut', 'half-open', 'clog'];
 
-/** Returns advice on what to change in a cluster whose run has missed a bound. */
-export function adviceOf(record: RunRecord, marks: RunMilestones): string {
+/**
+ * Returns advice on what to change in a cluster whose run has missed a bound. `gapMs` is the run's
+ * longest gap in service.
+ */
+export function adviceOf(record: RunRecord, marks: RunMilestones, gapMs: number): string {
   const { plan } = record;
   const roles = rolesOf(plan);
   const mustServe = plan.bounds?.stops === undefined && plan.bounds?.promoted === undefined;
+  const allowedGapMs = plan.bounds?.longestGapMs ?? Infinity;
+  // A quorum that returns within the allowed gap, as after a brief power cut, explains no longer gap.
+  const minLossMs = gapMs > allowedGapMs ? allowedGapMs : 0;
   for (const { atMs } of mustServe ? plan.faults.toReversed() : []) {
     const advice = quorumAdvice(plan, roles, atMs);
-    if (advice !== null) return advice;
+    if (advice !== null && quorumAdvice(plan, roles, atMs + minLossMs) !== null) return advice;
   }
   return (
     timeoutAdvice(record, roles, marks) ??
@@ -39,16 +45,12 @@ export function adviceOf(record: RunRecord, marks: RunMilestones): string {
   );
 }
 
-/**
- * Returns advice if the faults active at `nowMs` leave some unit without a quorum, else null. Faults
- * that are shorter than the outage that the plan allows, such as a brief power cut, don't count.
- */
+/** Returns advice if the faults active at `nowMs` leave some unit without a quorum, else null. */
 function quorumAdvice(plan: RunPlan, roles: ClusterRoles, nowMs: number): string | null {
   const { topology } = roles;
   const siteOf = sitesOf(topology);
   const view = viewAtRest(topology);
   const active = plan.faults
-    .filter(({ forMs }) => forMs === null || forMs > (plan.bounds?.longestGapMs ?? 0))
     .filter(({ atMs, forMs }) => atMs <= nowMs && nowMs < atMs + (forMs ?? Infinity))
     .map(({ what }) => what);
   const down = active.flatMap((what) =>

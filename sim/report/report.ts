@@ -69,6 +69,8 @@ export function reportOf(record: RunRecord, criteria: RunCriteria): RunReport {
     checks,
     verdict: checks.every(({ pass }) => pass) ? 'pass' : 'fail',
     isSafetyOnly: bounded.length === 0,
-    advice: bounded.every(({ pass }) => pass) ? null : adviceOf(record, marks),
+    advice: bounded.every(({ pass }) => pass)
+      ? null
+      : adviceOf(record, marks, metrics.longestGapMs),
   };
 }

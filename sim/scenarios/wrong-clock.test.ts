@@ -16,9 +16,7 @@ function afterPowerCut(offsetMs: number) {
   runMs(5_000);
   world.host(1).clockOffsetMs = offsetMs;
   for (const id of [1, 3]) world.restart(id);
-  const startedUs = world.scheduler.nowUs;
-  until('server 1 leads', () => leads(1) === UNITS);
-  const electionMs = (world.scheduler.nowUs - startedUs) / 1_000;
+  const electionMs = until('server 1 leads', () => leads(1) === UNITS);
   load.start(200);
   until('transfers booked', () => load.answered >= 100);
   const server = world.host(1).server!;
