@@ -1,11 +1,13 @@
-import type { ServerId } from '../../../consensus/types.ts';
+import { votersOf } from '../../../consensus/membership.ts';
+import type { Membership, ServerId } from '../../../consensus/types.ts';
 import { COMPARE_AGAIN_MS, COMPARE_ENTRIES, COMPARE_MS } from '../limits.ts';
 import { SnapshotKind, type SnapshotMessage } from '../peers/messages.ts';
 
 export interface ComparisonOptions {
   readonly unit: number;
   readonly self: ServerId;
-  voters(): readonly ServerId[];
+  /** Returns the unit's Raft membership: the same object until it changes. */
+  membership(): Membership;
   /** Whether the peer was heard lately. A silent peer is not asked for its fingerprint. */
   isHeard(peer: ServerId): boolean;
   isCorrupt(): boolean;
@@ -22,6 +24,8 @@ export interface ComparisonOptions {
 interface Round {
   readonly index: number;
   readonly beganMs: number;
+  /** The unit's membership when the round began. */
+  readonly membership: Membership;
   readonly fingerprints: Map<ServerId, number>;
 }
 
@@ -90,19 +94,24 @@ export class ReplicaComparison {
   }
 
   tick(nowMs: number): void {
-    if (nowMs < this.#dueMs || this.#last === 0) return;
-    this.#dueMs = nowMs + COMPARE_AGAIN_MS;
+    const membership = this.#options.membership();
     let round = this.#round;
+    // A change of members starts a new round at once. A new voter can't answer for an entry before
+    // its snapshot, and a leader that is leaving waits only briefly for that voter to agree.
+    if (round !== null && round.membership !== membership) round = null;
+    else if (nowMs < this.#dueMs || this.#last === 0) return;
+    this.#dueMs = nowMs + COMPARE_AGAIN_MS;
     if (round === null || (round.index < this.#last && nowMs - round.beganMs >= COMPARE_MS)) {
       const own = this.#recent[this.#last % COMPARE_ENTRIES]!;
       round = {
         index: this.#last,
         beganMs: nowMs,
+        membership,
         fingerprints: new Map([[this.#options.self, own]]),
       };
       this.#round = round;
     }
-    for (const peer of this.#options.voters()) {
+    for (const peer of votersOf(membership)) {
       if (!round.fingerprints.has(peer) && this.#options.isHeard(peer))
         this.#send(peer, SnapshotKind.compare, round.index, NONE);
     }
@@ -130,7 +139,7 @@ export class ReplicaComparison {
 
   #tally({ index, fingerprints }: Round, from: ServerId, fingerprint: number): void {
     fingerprints.set(from, fingerprint);
-    const voters = this.#options.voters();
+    const voters = votersOf(this.#options.membership());
     const alike = voters.filter((voter) => fingerprints.get(voter) === fingerprint).length;
     if (fingerprint === fingerprints.get(this.#options.self)) {
       this.#agreeing.add(from);
