@@ -24,7 +24,7 @@ describe('the drills', () => {
     }
   });
 
-  it('slow-dns leaves time to recover within its bound, however long the run', () => {
+  it('slow-dns keeps its outage at 600 ms in a long run, because its bound is fixed', () => {
     const faults = drillOf('slow-dns').faults(3_600_000, USUAL_ROLES);
     expect(faults.at(-1)).toMatchObject({ forMs: 600, what: { kind: 'crash' } });
   });

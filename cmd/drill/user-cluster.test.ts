@@ -206,6 +206,17 @@ describe("a cluster that can't survive the drill", () => {
     expect(report.advice).toMatch(/too few replicas left/);
   });
 
+  it('is told of the zone that stays down after a power cut, and not of the power cut', async () => {
+    const config = configOf('oslo/osl1 bergen/bgo oslo/osl2', { units: 1 });
+    const drill = await plan('boot-clock', config, { duration: '12s', survive: 'city' });
+    const faults = drill.faults.map((fault) =>
+      fault.what.kind === 'crash'
+        ? { ...fault, forMs: JSON.stringify(fault.what).includes('bgo') ? null : 1_000 }
+        : fault,
+    );
+    expect(run({ ...drill, faults }).advice).toMatch(/^At 3 s, .* Add an arbiter/);
+  });
+
   it('fails boot-clock in three cities if it needs the zone that stays down', async () => {
     const drill = await plan('boot-clock', CITIES, { duration: '6s' });
     expect(drill.bounds).toEqual({ longestGapMs: 5_100 });

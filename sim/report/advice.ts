@@ -33,11 +33,12 @@ export function adviceOf(record: RunRecord, marks: RunMilestones, gapMs: number)
   const roles = rolesOf(plan);
   const mustServe = plan.bounds?.stops === undefined && plan.bounds?.promoted === undefined;
   const allowedGapMs = plan.bounds?.longestGapMs ?? Infinity;
-  // A quorum that returns within the allowed gap, as after a brief power cut, explains no longer gap.
-  const minLossMs = gapMs > allowedGapMs ? allowedGapMs : 0;
+  // A quorum that returns within the allowed gap, as after a brief power cut, can't explain a gap
+  // above that bound. The advice is then about the faults that are still active after the bound.
+  const laterMs = gapMs > allowedGapMs ? allowedGapMs : 0;
   for (const { atMs } of mustServe ? plan.faults.toReversed() : []) {
-    const advice = quorumAdvice(plan, roles, atMs);
-    if (advice !== null && quorumAdvice(plan, roles, atMs + minLossMs) !== null) return advice;
+    const advice = quorumAdvice(plan, roles, atMs) && quorumAdvice(plan, roles, atMs + laterMs);
+    if (advice !== null) return `At ${timeText(atMs)}, ${advice}`;
   }
   return (
     timeoutAdvice(record, roles, marks) ??
@@ -73,7 +74,7 @@ function quorumAdvice(plan: RunPlan, roles: ClusterRoles, nowMs: number): string
     const isIn = (id: ServerId): boolean => siteOf(id)!.city === one;
     return down.every(isIn) && cuts.every(({ from, to }) => isIn(from) || isIn(to));
   });
-  return `At ${timeText(nowMs)}, ${stopped.length} of ${plan.units} units have too few replicas left to commit: unit ${stopped[0]} has them in ${zones.join(', ')}. ${remedy(plan, roles, city)}`;
+  return `${stopped.length} of ${plan.units} units have too few replicas left to commit: unit ${stopped[0]} has them in ${zones.join(', ')}. ${remedy(plan, roles, city)}`;
 }
 
 /**
