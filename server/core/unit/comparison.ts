@@ -96,8 +96,8 @@ export class ReplicaComparison {
   tick(nowMs: number): void {
     const membership = this.#options.membership();
     let round = this.#round;
-    // A change of members starts a new round at once. A new voter can't answer for an entry before
-    // its snapshot, and a leader that is leaving waits only briefly for that voter to agree.
+    // A change of members replaces the current round at once. A new voter can't answer for an entry
+    // before its snapshot, and a leader that is leaving waits only briefly for its successor to agree.
     if (round !== null && round.membership !== membership) round = null;
     else if (nowMs < this.#dueMs || this.#last === 0) return;
     this.#dueMs = nowMs + COMPARE_AGAIN_MS;
