@@ -12,8 +12,9 @@ const LIBRARY_TESTS = 'java|go|python|manual|sbom';
  * The live suites of `.ci/long`, each with a glob of its file names. `.ci/run` also runs `smoke`.
  */
 const SUITES = {
-  smoke: '{failover,commands,recipes,readme-client,audit-bundle}',
-  banking: '{audit-papers,audit-reports,bank*,blocks,deposit-*,erasure,loan*,notes*,statement*}',
+  smoke: '{failover,commands,recipes,readme-client}',
+  banking:
+    '{audit-bundle,audit-papers,audit-reports,bank*,blocks,deposit-*,erasure,loan*,notes*,statement*}',
   operations:
     '{catch-up,certificates,founders,leaver,machines,members,memory-limit,moving-over,releases,repairs,rollbacks,rooms,runbook,skipped-release,tls-switch,unit-commands,upgrade}',
   cities: '{arbiter*,city-*,promote*,salvage*,superseded,way-back}',
