@@ -206,15 +206,16 @@ describe("a cluster that can't survive the drill", () => {
     expect(report.advice).toMatch(/too few replicas left/);
   });
 
-  it('is told of the zone that stays down after a power cut, and not of the power cut', async () => {
+  it('is advised on the city that stays down after a power cut, and not on the power cut', async () => {
     const config = configOf('oslo/osl1 bergen/bgo oslo/osl2', { units: 1 });
     const drill = await plan('boot-clock', config, { duration: '12s', survive: 'city' });
+    // Oslo restarts after a second, and Bergen stays down.
     const faults = drill.faults.map((fault) =>
       fault.what.kind === 'crash'
         ? { ...fault, forMs: JSON.stringify(fault.what).includes('bgo') ? null : 1_000 }
         : fault,
     );
-    expect(run({ ...drill, faults }).advice).toMatch(/^At 3 s, .* Add an arbiter/);
+    expect(run({ ...drill, faults }).advice).toMatch(/^After the fault at 3 s, .* Add an arbiter/);
   });
 
   it('fails boot-clock in three cities if it needs the zone that stays down', async () => {

@@ -34,11 +34,11 @@ export function adviceOf(record: RunRecord, marks: RunMilestones, gapMs: number)
   const mustServe = plan.bounds?.stops === undefined && plan.bounds?.promoted === undefined;
   const allowedGapMs = plan.bounds?.longestGapMs ?? Infinity;
   // A quorum that returns within the allowed gap, as after a brief power cut, can't explain a gap
-  // above that bound. The advice is then about the faults that are still active after the bound.
-  const laterMs = gapMs > allowedGapMs ? allowedGapMs : 0;
+  // above that bound. The advice is then about the faults that last longer than the allowed gap.
+  const lookAheadMs = gapMs > allowedGapMs ? allowedGapMs : 0;
   for (const { atMs } of mustServe ? plan.faults.toReversed() : []) {
-    const advice = quorumAdvice(plan, roles, atMs) && quorumAdvice(plan, roles, atMs + laterMs);
-    if (advice !== null) return `At ${timeText(atMs)}, ${advice}`;
+    const advice = quorumAdvice(plan, roles, atMs) && quorumAdvice(plan, roles, atMs + lookAheadMs);
+    if (advice !== null) return `After the fault at ${timeText(atMs)}, ${advice}`;
   }
   return (
     timeoutAdvice(record, roles, marks) ??
